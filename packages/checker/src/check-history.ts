@@ -36,14 +36,19 @@ import { problemForPartition, type PlacementProblem } from "./search/placement-p
 const TIERS: readonly Tier[] = ["witness", "zones", "search", "justInTime", "watch"];
 const KEYS_REPORTED_MAX = 100;
 
-/** A slice is the number of steps for which a search runs before the next search has its turn. */
+/**
+ * Searches take turns, and one turn is called a slice. This is the number of search steps in the
+ * first slice.
+ */
 const BASE_SLICE_STEPS = 10_000;
 const SLICE_STEPS_MAX = 4_000_000;
+/** The minimum size of a search's memo (its cache of visited states). */
 const MEMO_SLOTS_MIN: number = 2 ** 18;
 
 /**
- * Checks whether a linearizable store could have produced this history. Each key, or group of keys
- * linked by an operation, is decided by the cheapest tier that can decide it. The first violation
+ * Checks whether a linearizable store could have produced this history. The history is split into
+ * partitions: single keys, or groups of keys that multi-key operations link together. Each
+ * partition is checked by the cheapest method that gives a definite answer. The first violation
  * ends the check. The result is deterministic unless `budgetMs` expires.
  *
  * Without a budget the check can take very long: for a history without log positions, the search is
@@ -63,9 +68,8 @@ class HistoryCheck {
   readonly #budget: CheckBudget;
   readonly #decidedCountByTier: Partial<Record<Tier, number>> = {};
   /**
-   * Records where the replay of the recorded order failed, for each partition. A partition is a
-   * group of keys that is checked together. The map's key is the ID of the partition's first
-   * operation, and its value is the ID of the operation that failed.
+   * The operation at which the `witness` replay failed, for each partition. Maps the ID of the
+   * partition's first operation to the ID of the operation that failed.
    */
   readonly #replayFailureOps = new Map<number, number>();
 
@@ -106,8 +110,10 @@ class HistoryCheck {
   }
 
   /**
-   * Returns a verdict if the partition has a phantom read (a read of a value that was never
-   * written), and otherwise null.
+   * Looks for a phantom read: a read of a value that was never written. Returns null if the
+   * partition has none. A phantom read is a violation, unless the value may have been in the store
+   * before the history began. In that case the verdict is `void`, which means that the history
+   * cannot be checked.
    */
   #checkPhantomReads(partition: Partition): Verdict | null {
     const compiled = this.#compiled;
@@ -125,9 +131,10 @@ class HistoryCheck {
   }
 
   /**
-   * Tries the two tiers that need no search: `witness` replays the recorded order, and `zones`
-   * compares the lifetimes of values. Returns "order" if a valid order exists, and null if neither
-   * tier can decide.
+   * Tries the two tiers that need no search, `witness` and `zones`. Returns "order" if the
+   * operations have a valid order, a violation if they have none, and null if neither tier can
+   * decide. A violation includes a window: a small subset of the operations that has no valid order
+   * by itself.
    */
   #decideCheaply(partition: Partition, usePositions: boolean): Violation | "order" | null {
     const compiled = this.#compiled;
@@ -230,9 +237,9 @@ interface SearchResult {
 }
 
 /**
- * Decides partitions by running both search algorithms on each. Partitions take turns, each for a
- * slice of steps that doubles every round, so that a hard key cannot hide a violation on an easy
- * one.
+ * Decides partitions by running both search algorithms on each. The partitions take turns, and the
+ * number of steps per turn doubles every round. Otherwise one slow search could use up the budget
+ * before an easily detected violation in another partition is reached.
  */
 function searchRoundRobin(
   compiled: CompiledHistory,
@@ -325,6 +332,10 @@ class PartitionSearch {
     return null;
   }
 
+  /**
+   * Handles a search that found no valid order ("none") or reached its memory limit ("noRoom").
+   * Does nothing for a search that only needs more steps ("more").
+   */
   #handleOutcome(
     outcome: SearchOutcome,
     search: OrderSearch | JustInTimeSearch,
@@ -337,6 +348,7 @@ class PartitionSearch {
     else this.#justInTime = null;
   }
 
+  /** The partition's operations, in the form that both searches take as input. */
   get #problem(): PlacementProblem {
     const existingProblem = this.#depthFirst?.problem ?? this.#justInTime?.problem;
     return existingProblem ?? problemForPartition(this.#compiled, this.partition);

@@ -50,8 +50,8 @@ import type { OrDefault } from "./arguments/or-default.ts";
 import { rethrowToCaller } from "./runtime/caller-stack.ts";
 
 /**
- * The operations on keys, leases, watches, locks and elections. A `QuorateClient` is the key space
- * of the whole store.
+ * The operations on keys, leases, watches, locks and elections. A `QuorateClient` is a `KeySpace`
+ * that covers the whole store. {@link namespace} returns a `KeySpace` that covers one key prefix.
  */
 export class KeySpace {
   readonly #deps: ClientDependencies;
@@ -74,7 +74,8 @@ export class KeySpace {
   }
 
   /**
-   * The same keys with JSON values, which `validator` checks on every read and write.
+   * Returns a view of this key space that reads and writes values as JSON. `validator` checks each
+   * value that is read or written.
    *
    * @throws RequestError `invalid`.
    */

@@ -97,9 +97,9 @@ const CAPABILITIES = [
 const FINISH_UPGRADE_OPTIONS = [...REQUEST_OPTIONS, "dryRun"];
 const STATUS_OPTIONS = [...REQUEST_OPTIONS, "member", "reconnect"];
 /**
- * The lists of option names serve to detect typos: an unknown option is rejected if it resembles a
- * listed name. The option `user` is deliberately not listed. Otherwise, an application's
- * configuration object with an unrelated `users` property would be rejected as a typo.
+ * The client rejects an unknown option as a typo if its name resembles one in these lists. The
+ * valid option `user` is deliberately left out. If it were listed, an application could not pass a
+ * configuration object that has an unrelated `users` property.
  */
 const SECURITY_OPTIONS = ["credentials", "tls", "password"];
 const CLIENT_OPTIONS = [
@@ -122,14 +122,16 @@ const CHANGE_MEMBERS_OPTIONS = [
  * and retries whatever is safe to retry until the request times out. Methods reject only with a
  * {@link RequestError}.
  *
- * Arguments are validated and copied during the call. An invalid argument fails with `invalid`
- * before anything is sent: methods that return a promise reject, and the others throw. A null
- * option means the default.
+ * Arguments are validated and copied during the call. An invalid argument fails with the code
+ * `invalid` before anything is sent: methods that return a promise reject, and the others throw. A
+ * null option means the default.
  *
  * When a write resolves, it is committed and durable on a majority. When it rejects, the error's
- * `outcome` says whether it was certainly not applied, or may have been or still may be. A read
- * never returns a state older than one that this client has read or written, whichever node serves
- * it (Diss. §6.4; rule: monotonic sessions).
+ * `outcome` is `notApplied` if the write had no effect. It is `unknown` if the write may have been
+ * applied, or may be applied later.
+ *
+ * Reads are monotonic: whichever node serves a read, the result is never older than what this
+ * client has already read or written (Raft dissertation §6.4).
  */
 export class QuorateClient extends KeySpace {
   readonly #nodes: KnownNodes;
@@ -200,8 +202,9 @@ export class QuorateClient extends KeySpace {
   }
 
   /**
-   * Returns a typed client for the application state machine that the members run beside the store.
-   * Pass the type of the application's definition: `application<typeof ledger>()`.
+   * Returns a typed client for the application state machine: your own state machine, which the
+   * members replicate alongside the key-value store. Pass the type of its definition, as in
+   * `application<typeof ledger>()`.
    */
   application<
     Definition extends ApplicationTypes = ApplicationTypes,
@@ -226,9 +229,10 @@ export class QuorateClient extends KeySpace {
   }
 
   /**
-   * Reads the application state machine, without a log entry. It is linearizable unless you ask for a
-   * stale read. Resolves with null if the application has no answer, or still none after `waitMs`.
-   * Fails with `invalid` if the application's `query` throws.
+   * Reads the application state machine, without a log entry. The read is linearizable unless you
+   * ask for a stale read. Resolves with null if the application's `query` function has no result.
+   * With `waitMs`, the call first waits up to that long for a result. Fails with `invalid` if that
+   * function throws.
    */
   query(query: ByteSource, options: OrDefault<QueryOptions> = {}): Promise<Uint8Array | null> {
     return rejectOnThrow(() => queryApplication(this.#calls, query, options));
@@ -240,9 +244,10 @@ export class QuorateClient extends KeySpace {
   }
 
   /**
-   * Saves a backup of the whole cluster. If `target` is a path, the file gets that name only once
-   * it is durable and verified. Rejects with a `BackupError` if the file cannot be written or fails
-   * verification. If `target` is a function, rejects with whatever that function throws.
+   * Saves a backup of the whole cluster. `target` is a file path, or a function that receives the
+   * backup's bytes. A file appears at the path only once it is durable and verified. Rejects with a
+   * `BackupError` if the file cannot be written or fails verification. If the function throws,
+   * rejects with that error.
    */
   saveBackup(target: BackupTarget, options: SaveBackupOptions = {}): Promise<BackupSummary> {
     return rejectOnThrow(() => new BackupSaver(this.#calls, target, options).save());
@@ -310,9 +315,10 @@ export class QuorateClient extends KeySpace {
   }
 
   /**
-   * Changes the cluster's membership (Raft §6). A departing member may be stopped only if the
-   * result has `isComplete`. A new member catches up in the background, and the member that it
-   * replaces leaves only after that. Use {@link members} to follow the progress.
+   * Changes the cluster's membership (Raft §6). Do not stop a member that is being removed until
+   * the change is complete, which the result's `isComplete` reports. A new member catches up in the
+   * background. If it replaces another member, the old member is removed only after that. Use
+   * {@link members} to follow the progress.
    */
   changeMembers(
     change: MembersChange,

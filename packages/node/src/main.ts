@@ -41,8 +41,9 @@ if (commandLine?.kind === "check") {
 }
 
 /**
- * Sets the exit code, and forces an exit one second later, in case an application's module has left
- * a timer or socket open. The delay gives the output time to be written.
+ * Sets the exit code, and forces an exit one second later. Otherwise a timer or socket that the
+ * user's application left open could keep the process alive. The delay gives the output time to be
+ * written.
  */
 function exitWith(code: number): void {
   process.exitCode = code;
@@ -115,8 +116,9 @@ interface DaemonState {
 }
 
 /**
- * Starts the server. A recovery from quorum loss seals the server, which means that it stops
- * serving the old cluster. The `onSealed` callback then calls this function again to restart it.
+ * Starts the server. After a loss of quorum, `quorate recover` stops the server and freezes its
+ * Raft log, which is called sealing. `onSealed` then calls this function again, to start the server
+ * for the recovered cluster.
  */
 async function serve(
   config: NodeConfig,

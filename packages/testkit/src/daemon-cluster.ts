@@ -15,7 +15,7 @@ export abstract class DaemonCluster<Node extends Daemon = Daemon> {
   /** Creates a node with this name and its own address. It is launched later. */
   protected abstract createNode(id: string): Promise<Node>;
 
-  /** Polls until there is a result. */
+  /** Calls `poll` repeatedly until it returns a value other than null. */
   protected eventually<T>(
     description: string,
     poll: () => Promise<T | null> | T | null,
@@ -112,7 +112,7 @@ export abstract class DaemonCluster<Node extends Daemon = Daemon> {
     return findLeader(await this.statuses());
   }
 
-  /** Waits until a running node leads. */
+  /** Waits until one of the running nodes is the leader, and returns that node. */
   async waitForLeader(): Promise<Node> {
     const { nodeId } = await this.eventually("a leader", () => this.currentLeaderStatus());
     return this.node(nodeId);

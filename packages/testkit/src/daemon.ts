@@ -21,7 +21,7 @@ export interface DaemonOptions {
   readonly id: string;
   readonly address: string;
   readonly dataDirectory: string;
-  /** Receives the stdout and stderr of its processes. */
+  /** The file that receives the daemon's stdout and stderr, across all launches. */
   readonly logFile: string;
   /** Flags other than `--name`, `--data-dir` and `--initial-cluster`. */
   readonly flags: readonly string[];
@@ -39,13 +39,16 @@ export interface LaunchOptions {
   /** Overrides the daemon's program for this launch. */
   readonly program?: string;
   /**
-   * If true, the process may exit by itself without that being reported as unexpected.
-   * {@link Daemon.expectNoExit} ends this permission.
+   * If true, an exit of the process is not reported as unexpected until {@link Daemon.expectNoExit}
+   * is called.
    */
   readonly mayExit?: boolean;
 }
 
-/** One real `quorated`, which can be started and stopped repeatedly. */
+/**
+ * Runs the real server program, `quorated`, as a child process. The daemon can be started and
+ * stopped repeatedly.
+ */
 export class Daemon extends ChildDaemon {
   readonly address: string;
   readonly port: number;

@@ -20,7 +20,7 @@ interface PendingTimer {
 export class ManualTime {
   protected timers: readonly PendingTimer[] = [];
   #nowMs = 0;
-  /** Real sockets and a real event loop, with this clock. */
+  /** A network stack that uses real sockets, but takes its time and timers from this clock. */
   readonly stack: NetworkStack = {
     ...systemStack,
     nowMs: () => this.#nowMs,
@@ -41,7 +41,10 @@ export class ManualTime {
     this.#nowMs = untilMs;
   }
 
-  /** The process stalls: timers that fall due meanwhile fire late. */
+  /**
+   * Simulates a frozen process: moves the clock without firing timers. Overdue timers fire at the
+   * next {@link advance}.
+   */
   stall(durationMs: number): void {
     this.#nowMs += durationMs;
   }

@@ -14,6 +14,7 @@ import {
 } from "@quorate/wire/net";
 import { GENEROUS_TIMEOUT_MS } from "./manual-time.ts";
 
+/** Builds the `Hello` handshake message of a client whose id is `from`. */
 export function helloFrom(from: string, overrides: Partial<Hello> = {}): Hello {
   return {
     type: "Hello",

@@ -17,7 +17,10 @@ import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import type * as Library from "@quorate/client/lib";
 
-/** The released commits, oldest first. Their stored data and their protocol stay supported. */
+/**
+ * The commits that were released, oldest first. The current code must stay compatible with their
+ * data formats and protocols.
+ */
 const RELEASE_COMMITS = {
   "787ceaa": "787ceaa4fa5edca1072e22982e935c37380c78f3",
   "179b542": "179b542b493c3f647037944404f574c15a415060",
@@ -34,7 +37,7 @@ export const RELEASES_0_1: readonly Release[] = ["787ceaa", "179b542"];
 const REPOSITORY = fileURLToPath(new URL("../../..", import.meta.url));
 const PACKAGES = ["wire", "client", "checker", "node", "cli"] as const;
 
-/** Programs of a release, to be run by `process.execPath`. */
+/** The paths of a release's entry points: scripts to run with Node.js, and modules to import. */
 export interface ReleasedPrograms {
   /** The daemon. */
   readonly quorated: string;
@@ -42,7 +45,10 @@ export interface ReleasedPrograms {
   readonly quorate: string;
   /** The module of the client library, to be imported. */
   readonly clientModule: string;
-  /** The module behind `quorate/node`, to be imported. Null for 787ceaa, which has none. */
+  /**
+   * The module exported as `quorate/node`, which embeds a node in an application. Null for release
+   * 787ceaa, which lacks it.
+   */
   readonly embeddingModule: string | null;
 }
 

@@ -47,8 +47,9 @@ interface OrderCheck {
   readonly positionOf: PositionOf;
   readonly problem: ViolationProblem;
   /**
-   * Which checking method found the violation. `witness` means verifying the order that the cluster
-   * reported, instead of searching for a valid order.
+   * The checking method to name in a violation. Here it is always `witness`: the order that the
+   * cluster reported serves as evidence (a witness) of linearizability. The checker verifies that
+   * order instead of searching for a valid one.
    */
   readonly tier: Tier;
   readonly positionLabel: string;
@@ -89,7 +90,10 @@ function checkRealTimeOrder(
   return null;
 }
 
-/** Sorts the operations of all keys by call time, which later breaks ties between equal positions. */
+/**
+ * Sorts operations by call time. When they are next sorted by position, the call time then breaks
+ * ties.
+ */
 function sortByCallTime({ table }: CompiledHistory, opIds: readonly number[]): readonly number[] {
   const isSorted = opIds.every(
     (opId, at) =>

@@ -14,9 +14,13 @@ import type { Tier, Violation, ViolationProblem } from "../format/verdict.ts";
 import { findFailedWriter } from "./void-history.ts";
 
 /**
- * Builds a violation from the operations involved, given by their IDs in the operation table.
- * `tier` is the checking algorithm that found it, and `culprit` the operation that cannot be
- * ordered, if there is one.
+ * Builds the report of a consistency violation. The checker works on a compiled history: a table of
+ * operations, in which keys and values are replaced by integers. An access is one read, comparison
+ * or write of a key by an operation. A partition is a group of keys that are checked together.
+ *
+ * `opIds` are the table IDs of the operations involved. `tier` names the checking algorithm that
+ * detected the violation. `culprit` is the operation that fits nowhere in a linearization, if there
+ * is one.
  */
 export function createViolation(
   compiled: CompiledHistory,
@@ -51,7 +55,10 @@ export function createViolation(
   };
 }
 
-/** Builds the violation for a window: a small set of operations that has no valid order. */
+/**
+ * Builds the violation for a window: a small subset of the history's operations that is not
+ * linearizable.
+ */
 export function windowViolation(
   compiled: CompiledHistory,
   partition: Partition,

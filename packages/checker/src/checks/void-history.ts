@@ -62,6 +62,7 @@ function findSharedPosition(compiled: CompiledHistory): Void | null {
   const writerByPosition = new Map<number, number>();
   /** For each log position that several writes share: the revisions of those writes. */
   const revisionsByPosition = new Map<number, Set<number>>();
+  /** Skip this check for a huge history, because V8 limits the number of entries in a Map. */
   if (table.operationCount > 2 ** 23) return null;
   for (let opId = 0; opId < table.operationCount; opId++) {
     const position = table.logPosition[opId] ?? -1;
@@ -97,6 +98,7 @@ export function findPhantomRead(compiled: CompiledHistory, partition: Partition)
   const { table, operations } = compiled;
   const { firstOpId, endOpId, firstValueId } = partition;
   const isWritten = writtenValues(compiled, partition);
+  /** An access is one condition on a key or one write to a key. Reads have the kind `ACCESS_MATCH`. */
   const endAccess = table.firstAccess[endOpId] ?? 0;
   let opId = firstOpId;
   for (let access = table.firstAccess[firstOpId] ?? 0; access < endAccess; access++) {
@@ -131,9 +133,9 @@ function writtenValues(compiled: CompiledHistory, partition: Partition): Uint8Ar
 }
 
 /**
- * Detects that the store held data at the start which the history does not declare. This is assumed
- * if the phantom read `phantomOpId` began before any write to its key had completed. Returns a
- * `void` verdict in that case, and otherwise null.
+ * Checks whether a phantom read can be explained by initial data that the history does not declare.
+ * That explanation is accepted if the read began before any write to its key had completed, and no
+ * failed write has its value. Returns a `void` verdict in that case, and otherwise null.
  */
 export function findNonEmptyStart(
   compiled: CompiledHistory,

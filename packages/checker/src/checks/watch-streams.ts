@@ -36,15 +36,17 @@ interface Change {
 type SuccessfulWatch = Extract<Operation, { readonly outcome: "ok"; readonly op: WatchOperation }>;
 
 /**
- * Checks every watch stream against the store's revisions, which number the changes in order. Log
- * positions are not needed. Each stream must be:
+ * Checks every watch stream in the history. The check relies only on store revisions, and needs no
+ * Raft log indexes. Each stream must be:
  * - Ordered: revisions start at `fromRevision` and never decrease.
  * - Unique: no change is delivered twice.
- * - Genuine: each event's key is in the watched range, and a client requested that write before the
- * stream ended. No reply or other stream reports a different change for that key and revision.
+ * - Free of phantom events: each event's key is in the watched range, and a client requested that
+ * write before the stream ended. No reply or other stream reports a different change for that key
+ * and revision.
  * - Gapless: the stream has every known change in its range, from `fromRevision` to its last
  * revision (or `throughRevision`). So nothing is missing between a stream and one that resumes
  * right after it.
+ *
  * A change is known if a reply or another stream reports it. Other missed changes cannot be
  * detected.
  */

@@ -8,11 +8,13 @@ import { NO_REVISION } from "../model/operation-table.ts";
 export type PositionOf = (opId: number) => number;
 
 /**
- * The result of checking the order in which the store recorded the operations on a group of keys.
- * An order that proves them linearizable is called a witness.
- * - `order`: the recorded order is a witness.
- * - `none`: the recorded order failed at the operation `suspect`. Another order may still be valid.
- * - `untold`: no result, because too few operations have a recorded position.
+ * The result of replaying the operations on a group of keys in the order that the store recorded.
+ *
+ * - `order`: the recorded order is valid, which proves the operations linearizable. Such an order
+ * is called a witness.
+ * - `none`: the recorded order is invalid. `suspect` is the id of the operation at which the replay
+ * failed. Another order may still be valid.
+ * - `untold`: the replay was skipped, because too few operations have a recorded position.
  */
 export type RecordedOrderOutcome =
   | { readonly kind: "order" }
@@ -103,7 +105,8 @@ function sortByPosition(
     return (previousSortKey = key);
   });
   if (isSorted) return opIds;
-  // Sorting numbers is much faster than using a comparator, so pack the index into the key.
+  // Sorting plain numbers is much faster than sorting with a comparator. So combine each sort key
+  // and its array index into one number, unless that number could exceed the safe integer range.
   const { length } = opIds;
   if ((maxSortKey + 1) * length > Number.MAX_SAFE_INTEGER) {
     const indexes = Array.from(sortKeys, (_, index) => index);

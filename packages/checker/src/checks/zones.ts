@@ -5,8 +5,10 @@ import type { OperationTable } from "../model/operation-table.ts";
 import { ABSENT, NO_REVISION, ACCESS_WRITE, ACCESS_MATCH } from "../model/operation-table.ts";
 
 /**
- * - `order`: a valid order of the operations provably exists.
- * - `none`: no valid order exists, and the operations in `opIds` are enough to show it.
+ * The result of {@link checkZones}, a linearizability check for one key.
+ *
+ * - `order`: the operations are linearizable.
+ * - `none`: the operations are not linearizable, and those in `opIds` are enough to show it.
  * - `notApplicable`: this check cannot decide.
  */
 export type ZonesOutcome =
@@ -14,7 +16,10 @@ export type ZonesOutcome =
   | { readonly kind: "none"; readonly opIds: readonly number[] }
   | { readonly kind: "notApplicable" };
 
-/** The interval spanned by one value's write and reads. */
+/**
+ * The interval between the earliest end and the latest call among the operations that write or read
+ * one value. See {@link checkZones}.
+ */
 interface Zone {
   /** The earliest end time among the value's write and reads. */
   firstEndTime: number;
@@ -25,7 +30,7 @@ interface Zone {
   writer: number;
 }
 
-/** The `writer` of the key's initial value. */
+/** A placeholder `writer` for the key's initial value, which no operation wrote. */
 const INITIAL_WRITER = -2;
 const NO_OP_ID = -1;
 
@@ -55,6 +60,7 @@ export function checkZones(compiled: CompiledHistory, partition: Partition): Zon
   return { kind: "none", opIds: conflict.flatMap((zone) => definingOps(zone)) };
 }
 
+/** The ids of the zone's write, and of the operations that set the zone's two bounds. */
 function definingOps({ writer, firstEndOpId, lastCallOpId }: Zone): number[] {
   return [writer, firstEndOpId, lastCallOpId].filter((opId) => opId >= 0);
 }
@@ -123,9 +129,9 @@ function tryAddToZone(zone: Zone, table: OperationTable, opId: number): boolean 
   }
   const end = table.endTime[opId] ?? 0;
   const call = table.callTime[opId] ?? 0;
-  // If a read and the write end at the same time, record the read. A write with an unknown outcome
-  // has no end time of its own, and is given that of the read that observed it. So the read is the
-  // operation to show in a violation report.
+  // If a read and the write end at the same time, record the read. The write's outcome may be
+  // unknown, in which case its end time was copied from the read that observed it. A violation
+  // report then needs that read to explain the time.
   if (end < zone.firstEndTime || (end === zone.firstEndTime && table.readOnly[opId] === 1)) {
     zone.firstEndTime = end;
     zone.firstEndOpId = opId;
@@ -138,8 +144,8 @@ function tryAddToZone(zone: Zone, table: OperationTable, opId: number): boolean 
 }
 
 /**
- * Whether the partition records any revisions. Zones ignore revisions, so for such a partition they
- * can prove a violation, but not linearizability.
+ * Whether any of the key's operations recorded a revision. `checkZones` ignores revisions, so it
+ * can then prove a violation, but cannot prove linearizability.
  */
 function hasRevisions(table: OperationTable, { firstOpId, endOpId }: Partition): boolean {
   const end = table.firstAccess[endOpId] ?? 0;

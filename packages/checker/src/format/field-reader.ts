@@ -9,7 +9,10 @@ import { QuorateError } from "@quorate/wire";
  */
 export type HistoryErrorCode = "notJson" | "badHeader" | "badField" | "badTime";
 
-/** A line of a history is invalid, which makes the whole history unusable. */
+/**
+ * A history file (the recorded client operations, one JSON object per line) has an invalid line.
+ * This makes the whole file unusable.
+ */
 export class HistoryError extends QuorateError {
   override readonly name = "HistoryError";
   override readonly code: HistoryErrorCode;

@@ -171,7 +171,10 @@ interface OperationBase<Body extends HistoryOperationBody> {
    * those that it gave up on.
    */
   readonly client: string;
-  /** A time before the request was sent, in µs on a monotonic clock shared by the whole history. */
+  /**
+   * The start time of the operation, taken before the request was sent. It is in µs, on a monotonic
+   * clock shared by the whole history.
+   */
   readonly call: number;
   readonly op: Body;
 }
@@ -179,14 +182,14 @@ interface OperationBase<Body extends HistoryOperationBody> {
 interface OkOperation<Body extends HistoryOperationBody> extends OperationBase<Body> {
   /** The operation took effect, or its condition was found false, between `call` and `return`. */
   readonly outcome: "ok";
-  /** A time after the reply arrived, in µs. Must not be before `call`. */
+  /** The end time of the operation, taken after the reply arrived, in µs. Must not be before `call`. */
   readonly return: number;
   readonly result: AnswerOf[Body["kind"]];
   /**
-   * For a write, the log position at which it took effect. For a read, the log position of the
-   * state that it read. With positions, the checker can replay the log order in linear time instead
-   * of searching. You may also record a later position, if the log reached it during the call. That
-   * slows the check, but does not change the verdict.
+   * For a write, the log index at which it took effect. For a read, the log index of the state that
+   * it read. With these indexes, the checker can replay the operations in log order, in linear
+   * time, instead of searching for a valid order. You may also record a higher index, if the log
+   * reached that index during the call. That slows the check, but does not change the verdict.
    */
   readonly index?: number;
 }
@@ -198,7 +201,10 @@ interface FailedOperation<Body extends HistoryOperationBody> extends OperationBa
 }
 
 interface IndeterminateOperation<Body extends HistoryOperationBody> extends OperationBase<Body> {
-  /** The outcome is unknown: the operation may take effect at any time after `call`, or never. */
+  /**
+   * The outcome is unknown, which Jepsen calls `info`. The operation may take effect at any time
+   * after `call`, or never.
+   */
   readonly outcome: "info";
   /** When the client gave up. Informational only. */
   readonly return?: number;

@@ -151,6 +151,7 @@ function readStep(reader: FieldReader, value: unknown, field: string): Transacti
   return reader.fail(`${field}.kind`, "must be get, put or delete");
 }
 
+/** Validates the `result` field of a successful operation. The expected fields depend on `op.kind`. */
 function readAnswer(reader: FieldReader, op: HistoryOperationBody, result: Fields): object {
   switch (op.kind) {
     case "get":

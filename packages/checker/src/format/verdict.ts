@@ -1,8 +1,10 @@
 import type { HistoryBytes, Operation } from "./operation.ts";
 
 /**
- * The checking algorithm that reached a verdict. From cheapest to most expensive:
- * - `witness` replays the operations in the order of their recorded log positions.
+ * The checker decides whether a history (the recorded operations of all clients) is linearizable.
+ * The checker has several algorithms, called tiers. From cheapest to most expensive:
+ * - `witness` replays the operations in the order of their positions in the Raft log, if the
+ * history records those positions.
  * - `zones` compares the time spans during which a key must have held each value (Gibbons &
  * Korach).
  * - `search` searches depth-first for a valid order (Wing & Gong, Lowe).
@@ -20,7 +22,10 @@ export interface HistoryCounts {
   readonly indeterminate: number;
   readonly watches: number;
   readonly keys: number;
-  /** The number of groups of keys that were checked independently. */
+  /**
+   * The number of partitions. A partition is a group of keys that can be checked independently of
+   * all other keys.
+   */
   readonly partitions: number;
 }
 
@@ -30,19 +35,22 @@ export interface Linearizable {
   /** The most expensive tier that was needed. */
   readonly tier: Tier;
   readonly counts: HistoryCounts;
-  /** How many partitions each tier decided. */
+  /** For each tier, the number of partitions that the tier proved linearizable. */
   readonly decidedBy: Readonly<Partial<Record<Tier, number>>>;
   /** The number of search steps that the check took. */
   readonly steps: number;
 }
 
 /**
+ * The kind of violation.
  * - `notLinearizable`: no order of the operations explains their results.
- * - `positionAgainstTime`: the log positions contradict real time: an operation is positioned after
- *   one that began only after it had ended. Either the positions or the store's ordering is wrong.
- * - `revisionAgainstTime`: the same, for the store's revisions.
- * - `watchOrder`, `watchGap`, `watchDuplicate`, `watchPhantom`: a stream delivered changes out of
- *   order, skipped one, repeated one, or delivered one that never happened.
+ * - `positionAgainstTime`: operation A ended before operation B began, yet A comes after B in the
+ * log. Either the recorded positions or the store's ordering is wrong.
+ * - `revisionAgainstTime`: A ended before B began, yet A has the higher revision.
+ * - `watchOrder`: a watch delivered changes out of order.
+ * - `watchGap`: a watch skipped a change.
+ * - `watchDuplicate`: a watch repeated a change.
+ * - `watchPhantom`: a watch delivered a change that never happened.
  */
 export type ViolationProblem =
   | "notLinearizable"
@@ -66,7 +74,7 @@ export interface Violation {
    * the contradiction.
    */
   readonly window: readonly Operation[];
-  /** Operations outside the window that wrote values read inside it. */
+  /** The operations that are not in `window`, but wrote values that the operations in `window` read. */
   readonly writers: readonly Operation[];
   /** The operation in the window that cannot be ordered, or null if no single one is to blame. */
   readonly culprit: Operation | null;

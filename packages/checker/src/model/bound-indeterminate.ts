@@ -2,7 +2,11 @@ import type { CompiledHistory, Partition } from "./compiled-history.ts";
 import type { OperationTable } from "./operation-table.ts";
 import { ABSENT, PRESENT, ACCESS_WRITE, ACCESS_MATCH, ACCESS_MISMATCH } from "./operation-table.ts";
 
-/** How the operations on one partition write and observe values. A partition is a group of keys. */
+/**
+ * How the operations on one partition write and observe values. A partition is a group of keys that
+ * is checked separately from the other keys. Values are represented by ids from 0 up. Negative
+ * numbers are markers such as `ABSENT`.
+ */
 interface ValueUsage {
   /** For each value, the number of operations that write it, plus one if it is an initial value. */
   readonly writerCounts: Int32Array;
@@ -156,8 +160,8 @@ function latestEffectTime(
 }
 
 /**
- * False if the operation is one branch of a transaction, and a read shows that the other branch
- * ran.
+ * A transaction with an unknown outcome is listed as two operations, one for each of its branches.
+ * Returns false if `opId` is such an operation, and a read shows that the other branch ran.
  */
 function isOtherBranchUnobserved(
   table: OperationTable,

@@ -9,7 +9,8 @@ import type { HistoryCounts } from "../format/verdict.ts";
 
 /**
  * Whether the operation needs a place in the linearization order. Failed operations and unanswered
- * reads have no effect, so they need none. Watches are checked against revisions instead.
+ * reads have no effect, so they need none. Watches need none either: a separate check verifies
+ * their events by revision.
  */
 function needsOrdering(operation: Operation): boolean {
   const { op, outcome } = operation;
@@ -93,7 +94,10 @@ function sortIndexesByCallTime(operations: readonly Operation[]): number[] {
   return order.sort((a, b) => (callTimes[a] ?? 0) - (callTimes[b] ?? 0));
 }
 
-/** The operations of each group of keys, in the order of their calls. */
+/**
+ * For each group of keys, returns the history indexes of the operations on those keys, sorted by
+ * call time.
+ */
 function groupOperations(
   operations: readonly Operation[],
   indexesByCallTime: readonly number[],
@@ -112,8 +116,8 @@ function groupOperations(
 }
 
 /**
- * Picks one key that the operation touches, and returns its index in the model's state. Returns -1
- * if the operation touches no key.
+ * Picks one key that the operation touches, and returns its index in `groups.keys`. Returns -1 if
+ * the operation touches no key.
  */
 function keyIndexOfOperation({ op, ...rest }: Operation, groups: KeyGroups): number {
   switch (op.kind) {

@@ -6,22 +6,25 @@ interface RangeRead {
   readonly from: HistoryBytes;
   readonly to: HistoryBytes | null;
   /**
-   * The ID of the first key that the range read returned, or -1 if it returned none. A faulty store
-   * may return keys outside the range. This ID is used to merge the returned keys into the range's
-   * group even then.
+   * The ID of the first key that the range read returned, or -1 if it returned none. The returned
+   * keys must be checked together with the keys in the requested range, even if a faulty store
+   * returned keys outside that range. This ID links the two sets of keys.
    */
   readonly firstKeyId: number;
 }
 
 /**
- * Groups the keys that must be checked together because an operation spans several of them. Each
- * key gets a numeric ID when it is added, and groups are merged with union-find.
+ * Splits a history's keys into groups that the linearizability checker can check independently.
+ * Keys that one transaction or range read touches belong to the same group. Groups are merged with
+ * union-find.
+ *
+ * Each key has two numbers. Its ID follows the order in which keys were added. Its index is
+ * assigned at the end, so that each group's keys have consecutive indexes.
  */
 export class KeyGroups {
   /**
-   * Maps a key's ID to its index in the model's state. IDs follow the order in which keys were
-   * added, whereas indexes put the keys of a group next to each other. If the history has range
-   * reads, the keys of each group are also in byte order.
+   * Maps a key's ID to its index. The checker uses the index to look up the key's state. If the
+   * history has range reads, the indexes within each group follow the keys' byte order.
    */
   keyIndexById: Int32Array = new Int32Array(0);
   /** All keys, by key index. */

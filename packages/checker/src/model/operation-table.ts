@@ -4,14 +4,17 @@
  * {@link ACCESS_MATCH}, {@link ACCESS_MISMATCH}, {@link ACCESS_WRITE}.
  */
 
-/** A guard (a read or a precondition): the key must have the access's value and revision. */
+/**
+ * An access that requires the key to have a given value and revision. Such an access is called a
+ * guard. It represents a read, or a condition that was reported as true.
+ */
 export const ACCESS_MATCH = 0;
 /**
- * Part of a condition that was reported as false. Among an operation's accesses of this kind, at
- * least one must differ from its key's state.
+ * An access that represents one comparison in a condition that was reported as false. For at least
+ * one of an operation's accesses of this kind, the key must not have the given value and revision.
  */
 export const ACCESS_MISMATCH = 1;
-/** The key is set to this value. */
+/** An access that sets the key to a given value. */
 export const ACCESS_WRITE = 2;
 
 /**
@@ -19,20 +22,23 @@ export const ACCESS_WRITE = 2;
  * the history are represented by ids from 0 up.
  */
 export const ABSENT = -1;
-/** As a guard's value: the key exists, with any value. */
+/** A special value for guards: the key must exist, with any value. */
 export const PRESENT = -2;
-/** As a key's value: unknown, possibly absent. The first read determines it. */
+/**
+ * A special value for keys: the key's value is not known yet, and the key may not exist. The first
+ * read determines the value.
+ */
 export const UNKNOWN_VALUE = -3;
-/** As a guard's value: no state can match. */
+/** A special value for guards: the guard fails, whatever the key holds. */
 export const IMPOSSIBLE = -4;
 
-/** As an access's revision: none is known. */
+/** Stored in place of a revision that is not known. */
 export const NO_REVISION = -1;
 
 /**
- * Encodes a revision that is only known to be greater than `bound`. The result is negative, which
- * distinguishes it from an exact revision. An absent key's revision always has this form, because a
- * key that is created again gets a higher revision than it ever had.
+ * Encodes "some revision greater than `bound`". The result is negative, which distinguishes it from
+ * an exact revision. An absent key also stores its revision in this form, to record that creating
+ * the key again must give it a revision above `bound`.
  */
 export function unknownRevisionAbove(bound: number): number {
   return -1 - bound;
@@ -69,8 +75,9 @@ export class OperationTable {
   /** The index of the operation's first access. Its accesses end where the next operation's begin. */
   firstAccess: Int32Array = new Int32Array(1025);
   /**
-   * The key indexes that a range read covers, or -1 for other operations. The read is valid only if
-   * it has a guard for every existing key in that range.
+   * A range read covers the key indexes from `rangeFrom` up to, but excluding, `rangeTo`. Both are
+   * -1 for other operations. The read has one guard for each key that it returned, and is valid
+   * only if no other key in the range exists.
    */
   rangeFrom: Int32Array = new Int32Array(1024);
   rangeTo: Int32Array = new Int32Array(1024);

@@ -2,11 +2,13 @@ import type { CompiledHistory, Partition } from "./compiled-history.ts";
 import type { OperationTable } from "./operation-table.ts";
 import { ACCESS_WRITE, ACCESS_MATCH, ACCESS_MISMATCH } from "./operation-table.ts";
 
+/**
+ * The ids of the operations to replay. An operation's position is its recorded log index or
+ * revision, which shows when the operation took effect. Some operations have no position, such as a
+ * write that timed out.
+ */
 export interface ReplayOperations {
-  /**
-   * The ids of the operations whose position in the order is known, from a recorded log index or
-   * revision. Sorted by that position.
-   */
+  /** Operations with a position, sorted by that position. */
   readonly positioned: readonly number[];
   /** Reads without a position, sorted by call time. */
   readonly unpositionedReads: readonly number[];
@@ -21,9 +23,9 @@ export interface ReplayOperations {
  */
 const INSERTION_DEPTH_MAX = 3;
 /**
- * Limits on the search for writes to insert before an operation. Up to `CANDIDATE_WRITES_MAX`
- * candidates are tried alone. If none is enough, the first `COMBINED_CANDIDATES_MAX` are tried
- * together with other writes.
+ * Limits on the search for writes to insert before an operation. First, up to
+ * `CANDIDATE_WRITES_MAX` writes are tried one at a time. If no single write explains the
+ * operation's result, the first `COMBINED_CANDIDATES_MAX` are tried together with other writes.
  */
 const CANDIDATE_WRITES_MAX = 4096;
 const COMBINED_CANDIDATES_MAX = 16;
@@ -35,9 +37,11 @@ interface StoreState {
 
 /**
  * Tries to linearize a history by replaying its operations against a model of the store, in the
- * order of their recorded log positions or revisions. Some operations have no such position, for
- * example a write that timed out. A read without one is placed where its result matches the state.
- * A write without one is inserted just before an operation that needs its effect.
+ * order of their positions (see {@link ReplayOperations}). To place an operation is to append it to
+ * the order that is being built.
+ *
+ * A read without a position is placed where its result matches the model's state. A write without a
+ * position is placed just before an operation that needs the write's effect.
  */
 export class Replay {
   /** The operation at which the replay failed. */
@@ -141,7 +145,10 @@ export class Replay {
     }
   }
 
-  /** The writes to insert so that the state allows `opId`, or null if none help. */
+  /**
+   * The writes to insert before `opId` so that its recorded result matches the state. Null if the
+   * search finds no such writes.
+   */
   #findEnablingWrites(
     opId: number,
     state: StoreState,
@@ -178,7 +185,10 @@ export class Replay {
     return null;
   }
 
-  /** The state after applying `opIds`, or null if they are not allowed. */
+  /**
+   * The state after applying `opIds`, or null if the recorded result of one of them contradicts the
+   * state.
+   */
   #stateAfter({ values, revisions }: StoreState, opIds: readonly number[]): StoreState | null {
     const next = { values: values.slice(), revisions: revisions.slice() };
     for (const opId of opIds) {
@@ -206,8 +216,9 @@ export class Replay {
     const opIds = [...candidates];
     const readByOp = opIds.filter((one) => this.#isReadBy(one, opId));
     const notReadByOp = opIds.filter((one) => !this.#isReadBy(one, opId));
-    // If another operation reads a write's value, try that write last, because the other operation
-    // will need it.
+    // A write is marked `required` if it is known to have taken effect, for example because another
+    // operation read its value. Try such writes last, because that other operation may need the
+    // write later.
     const optional = notReadByOp.filter((one) => table.required[one] === 0);
     const observed = notReadByOp.filter((one) => table.required[one] === 1);
     return [...readByOp, ...optional, ...observed].slice(0, CANDIDATE_WRITES_MAX);
@@ -242,8 +253,10 @@ export class Replay {
   }
 
   /**
-   * Places the reads without a position that are valid before the next positioned operation.
-   * `positionedIndex` is that operation's index, and `nextCallTime` is its call time.
+   * Before the next positioned operation, places the unpositioned reads whose results match the
+   * state. The other reads are deferred. `positionedIndex` is that operation's index in
+   * `positioned`, and `nextCallTime` is its call time. Returns false if it is too late to place
+   * some read.
    */
   #placeReads(positionedIndex: number, nextCallTime: number): boolean {
     this.#queueReads(this.#earliestEndFrom[positionedIndex] ?? Infinity);

@@ -24,8 +24,11 @@ import {
 } from "./operation-table.ts";
 
 /**
- * A condition on a key. `value` is an id from `internValue`, or ABSENT if the key must not exist,
- * or PRESENT if it may have any value. `revision` is NO_REVISION if any revision matches.
+ * What an operation requires of one key's state.
+ * - `value`: the required value's id from `internValue`, or ABSENT if the key must not exist, or
+ * PRESENT if any value will do.
+ * - `revision`: the required revision, shortened to 32 bits by `#rankOf`, or NO_REVISION if any
+ * revision will do.
  */
 interface KeyCondition {
   readonly value: number;
@@ -296,8 +299,8 @@ export class TableBuilder {
 }
 
 /**
- * What a transaction's branch requires of the state before it (`guards`), and its last write to
- * each key (`effects`).
+ * The accesses of one branch of a transaction. `guards` holds the conditions that the keys must
+ * meet before the branch runs. `effects` holds the branch's last write to each key.
  */
 interface BranchAccesses {
   readonly guards: AccessList;

@@ -95,7 +95,7 @@ function formatCount(number: number): string {
   return String(number).replace(/\B(?=(?:\d{3})+$)/gu, ",");
 }
 
-/** One line of the drawing. */
+/** One row of the timeline. */
 interface TimelineRow {
   readonly operation: Operation;
   readonly label: string;
@@ -162,7 +162,7 @@ function describeShort(operation: Operation): string {
   return text.length <= OPERATION_WIDTH ? text : `${text.slice(0, OPERATION_WIDTH - 1)}…`;
 }
 
-/** When the operation returned. Infinity for the outcome `info`, which means unknown. */
+/** When the operation returned, or Infinity if its outcome is unknown (`info`, as in Jepsen). */
 function returnTimeOf(operation: Operation): number {
   return operation.outcome === "info" ? Infinity : operation.return;
 }

@@ -20,10 +20,11 @@ interface Candidate {
 }
 
 /**
- * Searches for a linearization with Lowe's just-in-time algorithm. It walks through the history's
- * calls and returns in time order. When an operation returns, the search keeps only the partial
- * linearizations that can include that operation. Appending an operation to a partial linearization
- * is called "placing" it.
+ * Searches for a linearization with Lowe's just-in-time algorithm. The search visits the history's
+ * call events and return events in time order. When an operation returns, the search keeps only the
+ * partial linearizations that can include that operation. Appending an operation to a partial
+ * linearization is called "placing" it.
+ *
  * Memory use depends on the number of concurrent operations, not on the total. The search is
  * resumable.
  */
@@ -31,7 +32,10 @@ export class JustInTimeSearch {
   readonly problem: PlacementProblem;
   readonly states: StateSpace;
   steps = 0;
-  /** If the search finds no order: the index of the return event that no linearization gets past. */
+  /**
+   * If no linearization exists: the index of the return event at which the last candidates were
+   * eliminated.
+   */
   furthestEvent = -1;
   #candidates: Candidate[] = [{ state: 0, lowBits: 0, highBits: 0 }];
   #eventIndex = 0;
@@ -157,7 +161,8 @@ export class JustInTimeSearch {
     const state = this.states.step(candidate.state, opId);
     if (state === POOL_FULL || state === INVALID_STEP) return state;
     if (!this.#keepsNeededValues(candidate.state, opId)) return INVALID_STEP;
-    // An operation that is not required to take effect can be left out if it changes nothing.
+    // An operation with an unknown outcome may never have taken effect. So there is no need to
+    // place it where it would not change the state.
     return state === candidate.state && this.problem.required[opIndex] === 0 ? INVALID_STEP : state;
   }
 
@@ -170,8 +175,11 @@ export class JustInTimeSearch {
 
   /**
    * Whether this operation may be placed next. Only operations with an unknown outcome are
-   * restricted: interchangeable writes must be placed in one fixed order, and at most one branch of
-   * a transaction may be placed.
+   * restricted:
+   * - Writes with the same effect are placed in one fixed order, because other orders give the same
+   * result.
+   * - A transaction's success and failure branches are separate operations, and at most one of them
+   * may be placed.
    */
   #mayPlace(candidate: Candidate, opIndex: number): boolean {
     const { required, predecessorOf, otherBranch } = this.problem;

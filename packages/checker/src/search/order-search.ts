@@ -31,8 +31,9 @@ export class OrderSearch {
   readonly states: StateSpace;
   steps = 0;
   /**
-   * The furthest return event that the search could not get past, or -1. Everything before it has a
-   * valid order.
+   * The index in `problem.events` of the latest return at which the search had to backtrack,
+   * because the returning operation was not placed. The events before that return have a valid
+   * order. -1 until the search first backtracks at a return.
    */
   furthestEvent = -1;
   readonly #looksAhead: boolean;
@@ -72,6 +73,7 @@ export class OrderSearch {
   /** The longest valid order so far, as indexes in `problem.opIds`. */
   #longestOrder: Int32Array = new Int32Array(0);
   #longestOrderState = 0;
+  /** The index of the event at which the search could not extend `#longestOrder`, or -1. */
   #longestOrderEvent = -1;
 
   /**
@@ -171,8 +173,8 @@ export class OrderSearch {
 
   /**
    * Whether an optional operation is worth trying. Interchangeable writes are tried in one fixed
-   * order (`predecessorOf`). A transaction with an unknown outcome is listed once per branch, and
-   * only one branch may be placed (`otherBranch`).
+   * order (`predecessorOf`). A transaction with an unknown outcome appears as two operations: its
+   * success branch and its failure branch. Only one of the two may be placed (`otherBranch`).
    */
   #isWorthTrying(opIndex: number): boolean {
     const { opIds, predecessorOf, otherBranch, isInitialStateUnknown } = this.problem;
@@ -353,7 +355,10 @@ export class OrderSearch {
   }
 }
 
-/** Seeded, so that the same history is always searched in the same steps. */
+/**
+ * Generates pseudo-random 32-bit words from `seed`, so that every search of the same history takes
+ * the same steps.
+ */
 function randomWords(count: number, seed: number): Int32Array {
   const words = new Int32Array(count);
   let state = seed;

@@ -24,22 +24,25 @@ export interface PlacementProblem {
    * per-operation arrays below.
    */
   readonly opIds: Int32Array;
-  /** 1 if the operation must take effect before its end time; 0 if it may be left out of the order. */
+  /**
+   * 1 if the operation is required: it must take effect before its end time. 0 if it is optional:
+   * it may be left out of the order.
+   */
   readonly required: Uint8Array;
   /**
-   * A transaction with an unknown outcome is listed as two operations, one per branch, and at most
-   * one of them can be in the order. For each of the two, this holds the other's index. It is -1
-   * for all other operations.
+   * A transaction with an unknown outcome appears as two operations: its success branch and its
+   * failure branch. At most one of them can be in the order. For each branch, this array holds the
+   * other branch's `opIndex`. For all other operations it holds -1.
    */
   readonly otherBranch: Int32Array;
   /**
-   * The index of an interchangeable write that must be ordered before this operation, or -1. See
-   * `chainEquivalentWrites`.
+   * For each operation, the `opIndex` of an equivalent write that must be placed first, or -1. This
+   * saves the search from trying equivalent writes in every order. See `chainEquivalentWrites`.
    */
   readonly predecessorOf: Int32Array;
   /**
-   * 1 if the operation is a write that may be left out of the order, and whose value is never read.
-   * Placing such a write helps only when the key's previous value needs to be overwritten.
+   * 1 if the operation is an optional write whose value is never read. Such a write is worth
+   * placing only if another operation needs the key to have changed.
    */
   readonly writesUnreadValue: Uint8Array;
   /** For each value in the partition: 1 if some operation's read or condition depends on that value. */
@@ -53,7 +56,7 @@ export interface PlacementProblem {
   readonly isInitialStateUnknown: boolean;
 }
 
-/** One operation selected for a problem. */
+/** An operation to include in a search, and whether the order must contain it. */
 export interface ChosenOperation {
   readonly opId: number;
   readonly required: boolean;

@@ -6,11 +6,14 @@ import { createProblem } from "./placement-problem.ts";
 import type { OperationTable } from "../model/operation-table.ts";
 import { ABSENT, PRESENT, ACCESS_WRITE, ACCESS_MISMATCH } from "../model/operation-table.ts";
 
-/** The smallest set of contradicting operations that was found. */
+/**
+ * A small set of operations that proves a history is not linearizable. The operations contradict
+ * each other: no sequential order of them explains their results.
+ */
 export interface Window {
   /** The completed operations that have no valid order, sorted by call time. */
   readonly opIds: readonly number[];
-  /** The operation of {@link opIds} that the search could not place. */
+  /** The operation in {@link opIds} that the search could not fit into a valid order. */
   readonly unplaceableOpId: number;
   /** The longest valid order found, which leads up to the contradiction. */
   readonly longestOrder: readonly number[];
@@ -25,9 +28,9 @@ const STEPS_PER_LARGE_SEARCH = 5_000_000;
 const TOTAL_STEPS_MAX = 15_000_000;
 const SEARCHES_MAX = 2_000;
 /**
- * The checker first replays the operations in the order that the cluster reported. If that replay
- * fails at an operation, that operation is the "suspect". Up to this many operations before it are
- * searched for a contradiction.
+ * The checker first replays the operations in the order that the cluster reported. If the replay
+ * fails at an operation, that operation is suspected of being part of a contradiction. The search
+ * near the suspected operation looks back over at most this many operations.
  */
 const SUSPECT_OPS_MAX = 4_096;
 const STEPS_PER_SUSPECT = 20_000;
@@ -86,8 +89,8 @@ class Shrinker {
   }
 
   /**
-   * Looks for a contradiction among the last operations called before the suspect ended, allowing
-   * any start state.
+   * Looks for a contradiction among the last operations that were called before the suspected
+   * operation ended. The keys may start with any values.
    */
   #findNearSuspect(suspect: number): readonly ChosenOperation[] | null {
     const prefix = this.#opsUntil(this.#compiled.table.endTime[suspect] ?? 0);
@@ -195,7 +198,7 @@ class Shrinker {
     for (const { opId, required } of ops) {
       if (required && (table.endTime[opId] ?? 0) < time) continue;
       const isInside = (table.callTime[opId] ?? 0) >= time;
-      // An operation that was open at that time may already have taken effect.
+      // A write that was in flight at `time` may already have taken effect, so it becomes optional.
       if (isInside) chosen.push({ opId, required });
       else if (table.readOnly[opId] === 0) chosen.push({ opId, required: false });
     }
@@ -283,7 +286,7 @@ function requiredOps(ops: readonly ChosenOperation[]): number[] {
   return ops.filter(({ required }) => required).map(({ opId }) => opId);
 }
 
-/** What a set of operations reads, which decides the writes that they may depend on. */
+/** What a set of operations reads. Used to decide which writes those operations may depend on. */
 interface ReadDependencies {
   readonly readValues: ReadonlySet<number>;
   /**

@@ -10,8 +10,8 @@ export const INVALID_STEP = -1;
 export const POOL_FULL = -2;
 
 /**
- * Interns the states that a search visits, giving each a numeric ID. A state is the value and
- * revision of every key being checked.
+ * Stores each distinct state that the linearizability search visits, and gives it a numeric ID. A
+ * state is the value and revision of every key being checked.
  */
 export class StateSpace {
   readonly #table: OperationTable;

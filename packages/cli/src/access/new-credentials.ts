@@ -16,7 +16,10 @@ import { expandTilde } from "../input/input-file.ts";
 
 const DAY_MS = 86_400_000;
 
-/** A newly issued certificate. The cluster accepts it only once `record` has been added to the user. */
+/**
+ * A newly issued user certificate. The cluster accepts the certificate only once `record`, which
+ * identifies it, has been added to that user's list of certificates.
+ */
 export interface NewCredentials {
   readonly record: UserCertificate;
   /**
@@ -26,7 +29,11 @@ export interface NewCredentials {
   write(): void;
 }
 
-/** @throws CommandError `usage` if the command was not given the cluster key. */
+/**
+ * Reads the cluster key: the file with the private key of the cluster's CA, which signs
+ * certificates.
+ * @throws CommandError `usage` if the command was not given the cluster key.
+ */
 export function requireClusterKey({ clusterKeyPath }: Target): ClusterKey {
   if (clusterKeyPath !== undefined) return parseClusterKey(readFileSync(clusterKeyPath, "utf8"));
   throw new CommandError("usage", "this needs the cluster key", {

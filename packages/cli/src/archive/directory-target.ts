@@ -93,8 +93,8 @@ export class DirectoryTarget implements ArchiveTarget {
       await fs.unlink(path).catch(this.#ignoreMissingObject);
       let folder = dirname(path);
       while (folder !== this.#root && (await removeIfEmpty(folder))) folder = dirname(folder);
-      // Make the deletion durable: retention relies on deletions taking effect in order, even
-      // across a power cut.
+      // Make the deletion durable. The pruning of old backups relies on deletions taking effect in
+      // order, even across a power cut.
       await syncFolder(folder).catch(this.#ignoreMissingObject);
     });
   }
@@ -187,7 +187,7 @@ async function* readChunks(path: string): AsyncIterable<Uint8Array> {
   yield* createReadStream(path, { highWaterMark: CHUNK_BYTES }) as AsyncIterable<Uint8Array>;
 }
 
-/** Returns false if `path` exists. */
+/** Hard-links `partialPath` to `path`. Returns false if `path` already exists. */
 async function linkIfAbsent(partialPath: string, path: string): Promise<boolean> {
   try {
     await fs.link(partialPath, path);

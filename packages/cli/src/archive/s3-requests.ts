@@ -33,7 +33,10 @@ export interface S3Request {
 
 export interface S3Options {
   readonly signal?: AbortSignal;
-  /** Reports an outage at once, for a caller that retries failed calls itself. */
+  /**
+   * If true, a request gives up after only a few quick retries. Meant for callers that have their
+   * own retry loop.
+   */
   readonly failsFast?: boolean;
   readonly timing?: S3Timing;
 }
@@ -52,7 +55,7 @@ const DEFAULT_TIMING: S3Timing = {
 const UNCONDITIONAL_RETRIES = 2;
 const PROXY_AUTHENTICATION_REQUIRED = 407;
 
-/** Error codes with a status below 500 that are worth a retry. */
+/** S3 error codes that are worth a retry, even though their HTTP status is below 500. */
 const TRANSIENT_CODES = new Set([
   "BadDigest",
   "IncompleteBody",

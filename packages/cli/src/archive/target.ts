@@ -1,4 +1,7 @@
-/** Where an archive is kept: named objects, in a directory or a bucket. */
+/**
+ * An archive is a cluster's continuous backup. Its target is the directory or S3 bucket in which it
+ * is stored, as named objects.
+ */
 import { CommandError } from "../shell/errors.ts";
 
 /** An object or a folder directly inside the listed folder. */
@@ -24,8 +27,8 @@ export interface ArchiveTarget {
   /** Creates or replaces an object. */
   put(name: string, bytes: Uint8Array): Promise<void>;
   /**
-   * Creates an object, or fails with `exists`. An object that already has these very bytes counts
-   * as created, so the call can be repeated after a lost reply.
+   * Creates an object, or fails with `exists`. If the object already exists with identical
+   * contents, the call succeeds, so it is safe to retry after a lost reply.
    */
   create(name: string, bytes: Uint8Array): Promise<void>;
   /**
@@ -45,16 +48,16 @@ export interface ArchiveTarget {
    * that does not exist is listed as empty.
    */
   list(folder: string): AsyncIterable<TargetEntry>;
-  /** Succeeds also if the object does not exist. */
+  /** Deletes an object. A missing object is not an error. */
   delete(name: string): Promise<void>;
 }
 
 /**
  * Why an operation on an archive's storage failed.
  * - `missing`: the target exists, but the object does not.
- * - `exists`: `create` found an object with the same name but different contents.
+ * - `exists`: `create` hit an object with the same name but different contents.
  * - `denied`: the credentials, permissions, bucket or region are wrong, so an operator must act.
- * - `unreachable`: a failure that may pass, such as a network or server error, or a full or
+ * - `unreachable`: a possibly temporary failure, such as a network or server error, or a full or
  * unmounted disk.
  */
 export type TargetFailure = "missing" | "exists" | "denied" | "unreachable";

@@ -113,9 +113,9 @@ async function waitUntilStable(
     const isCaughtUp = nodes.every(
       (node) => node.role !== null && (node.commitIndex ?? 0) >= (leader?.commitIndex ?? 0),
     );
-    // Wait until the cluster can tolerate a failure (`failureTolerance` is how many it can),
-    // because a node that just returned may not count towards the quorum yet. Skip this wait for
-    // fewer than three nodes, which can never tolerate a failure.
+    // A node that has just come back may not count towards the quorum yet, so wait until the
+    // cluster can survive the loss of a node. Skip this wait for a cluster of fewer than three
+    // nodes, which never can.
     const isReadyForFault = nodes.length < 3 || (report.failureTolerance ?? 0) > 0;
     return isCaughtUp && isReadyForFault ? (leader?.id ?? null) : null;
   };

@@ -9,7 +9,7 @@ import { connect } from "../connection/connect.ts";
 const LATENCY_MAX_US: number = 3_600 * 1e6;
 
 export interface LoadPlan {
-  /** Maximum number of requests in flight. */
+  /** The number of concurrent workers (`--clients`). Each worker has at most one request in flight. */
   readonly clients: number;
   readonly total: number;
   /**
@@ -30,7 +30,7 @@ export interface LoadResult {
   readonly processorUs: number;
 }
 
-/** Sends requests sequentially for each client, and records their outcomes. */
+/** Runs concurrent workers that each send one request at a time, and records the outcomes. */
 export class LoadGenerator {
   readonly #plan: LoadPlan;
   readonly #latencies = new Latencies();
@@ -47,7 +47,10 @@ export class LoadGenerator {
     return this.#latencies.count + this.#failed;
   }
 
-  /** Calls `request` with the request number, starting at 0, and the client number. */
+  /**
+   * Runs the load. Calls `request` once per request, with the indexes of the request and of its
+   * worker. Both start at 0.
+   */
   async run(request: (number: number, client: number) => Promise<unknown>): Promise<LoadResult> {
     const { clients, total } = this.#plan;
     const cpuUsageAtStart = process.cpuUsage();
@@ -86,8 +89,9 @@ export class LoadGenerator {
   }
 
   /**
-   * Waits until the request is due, and returns that time. Latency is measured from then, so that
-   * it includes time spent queued (avoiding coordinated omission).
+   * Waits until the request's scheduled time, and returns that time. Latency is measured from the
+   * scheduled time, so that it includes any wait behind slow requests. Leaving that wait out is the
+   * error known as coordinated omission.
    */
   async #waitUntilDue(requestIndex: number, beganMs: number): Promise<number> {
     const { ratePerSecond, signal } = this.#plan;
@@ -104,8 +108,8 @@ export class ClientPool {
   readonly #clients: readonly QuorateClient[];
 
   /**
-   * With `spreadsAcrossNodes`, each client starts at a different node, since any node can serve
-   * reads.
+   * With `spreadsAcrossNodes`, the clients are assigned to the endpoints round-robin. This suits
+   * reads, which any node can serve.
    */
   constructor(
     endpoints: readonly string[],

@@ -17,13 +17,16 @@ import { CommandError } from "../shell/errors.ts";
 import { expandTilde } from "../input/input-file.ts";
 import { quoteForShell } from "../shell/shell-word.ts";
 
-/** A cluster key on disk. */
+/**
+ * A file that holds a cluster key: the private key of the cluster's certificate authority (CA),
+ * with its certificates. The file also serves as the admin's credentials.
+ */
 export interface KeyFile {
   readonly path: string;
   readonly key: ClusterKey;
   /**
-   * The text to append to a suggested command so that the command uses this file, such as ` 'my
-   * key.pem'` (with a leading space). Empty if the file was found without the user naming it.
+   * The file's shell-quoted path with a leading space, to append to commands that the CLI suggests.
+   * Empty if the user did not have to name the file.
    */
   readonly commandArgument: string;
 }
@@ -90,7 +93,10 @@ export function replaceKeyFile({ path, key }: KeyFile, newKey: ClusterKey): void
   );
 }
 
-/** The fields that every JSON document about a key has. */
+/**
+ * The fields that all JSON output about a key includes. `signer` is the CA that signs new
+ * certificates. `previous` is the old CA, which is still trusted during a key rotation.
+ */
 export function keyFields({
   path,
   key,

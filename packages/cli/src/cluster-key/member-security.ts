@@ -27,8 +27,8 @@ export interface MemberSecurity {
 const POLL_INTERVAL_MS = 200;
 
 /**
- * Polls every member until `isDone` holds and no request has timed out, or until `--timeout` has
- * passed.
+ * Polls every member's certificate status. Stops after a round in which no request timed out and
+ * `isDone` returns true, or once `--timeout` has passed.
  */
 export async function pollMemberSecurity(
   { options }: CommandContext,
@@ -85,8 +85,8 @@ export function memberSecurityJsonFields({
 }
 
 /**
- * Whether a member has loaded `key`: its certificate is signed by the key's current CA, and it
- * trusts exactly the CAs in the key.
+ * Whether a member has loaded the given cluster key file. If so, the member's certificate is signed
+ * by the file's current CA (`signer`), and the member trusts exactly the CAs in the file.
  */
 export function usesKey({ security }: MemberSecurity, { signer, previous }: ClusterKey): boolean {
   const trusted = previous === null ? [signer.id] : [signer.id, previous.id];

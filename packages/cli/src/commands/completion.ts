@@ -30,7 +30,10 @@ function knownNames({ stateRoot, options }: CommandContext): KnownNames {
   };
 }
 
-/** Completion must not print errors, so an unreadable cluster offers no names. */
+/**
+ * Returns the node ids of a local cluster. Completion must not print errors, so the list is empty
+ * if the cluster's file cannot be read.
+ */
 function nodeIdsOf(stateRoot: string, clusterName: string): string[] {
   try {
     return LocalCluster.open(stateRoot, clusterName)?.file.nodes.map(({ id }) => id) ?? [];
@@ -62,7 +65,8 @@ export function addCompletionCommand({ program, runAction }: CommandLine): void 
     .addHelpText("after", EXAMPLES)
     .action((shellName: Shell) =>
       runAction(({ printer, commandPrefix, scriptPath }) => {
-        // Prefer the name on PATH, which still works after an update has moved the files.
+        // If `quorate` is on PATH, make the script call it by name. An absolute path would break
+        // when an update moves the installed files.
         const invocation = commandPrefix === "quorate" ? commandPrefix : quoteForShell(scriptPath);
         printer.bytes(completionScript(shellName, invocation));
       }),

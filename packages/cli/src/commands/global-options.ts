@@ -132,6 +132,10 @@ export function readGlobalOptions(program: Command, environment: Environment): G
     ),
     isClusterNameFromFlag: isOnCommandLine("name"),
     givenTimeoutMs,
+    /**
+     * The timeout that the user set, or else the default. The default is longer if the cluster runs
+     * in slow mode.
+     */
     get timeoutMs() {
       return givenTimeoutMs ?? scaleIfSlow(raw.timeout);
     },

@@ -152,7 +152,7 @@ export async function runCommandLine(
       const stateRoot = resolveStateRoot(processContext.environment);
       const password = await resolvePassword(program.opts<RawGlobalOptions>().user, processContext);
       const context = { ...processContext, options, printer, stateRoot, password };
-      // Use `printer.error`, because -q would hide a `printer.note`.
+      // Print warnings with `printer.error`, so that they appear even with `-q`.
       const warn = (text: string): void => printer.error(`warning: ${visibleText(text)}\n`);
       exitCode = (await withConnectionScope(() => body(context), warn)) ?? exitCode;
     },
@@ -198,7 +198,10 @@ interface FailureContext {
   readonly hints: Hints;
 }
 
-/** Reporting a failure must not fail, so invalid environment variables are ignored here. */
+/**
+ * Reads the global options that are needed to print an error. This must not throw. If an
+ * environment variable is invalid, retries with only `QUORATE_OUTPUT`, and then with no variables.
+ */
 function optionsForFailure({ program, processContext }: FailureContext): GlobalOptions {
   const { environment } = processContext;
   for (const variables of [environment, { QUORATE_OUTPUT: environment["QUORATE_OUTPUT"] }]) {

@@ -8,13 +8,13 @@ export interface Candidate {
   readonly description: string;
 }
 
-/** `files` leaves the completion of file names to the shell. */
+/** The candidates to offer, or `"files"` to let the shell complete a file name. */
 export type Completion = readonly Candidate[] | "files";
 
 /** Supplies the names of local clusters and their nodes, as completion candidates. */
 export interface KnownNames {
   readonly clusterNames: () => readonly string[];
-  /** The node ids of one local cluster, or of all of them for null. */
+  /** The node ids of the named local cluster, or of all local clusters if `clusterName` is null. */
   readonly nodeIds: (clusterName: string | null) => readonly string[];
 }
 
@@ -27,6 +27,7 @@ interface ParseState {
   readonly optionAwaitingValue: Option | null;
   /** True after `--`: later words are arguments, even if they begin with a dash. */
   readonly isAfterDoubleDash: boolean;
+  /** The value of `--name`, or null if that option has not been given. */
   readonly clusterName: string | null;
 }
 

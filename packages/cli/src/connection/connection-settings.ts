@@ -10,6 +10,10 @@ import type { InitOptions } from "@quorate/wire/founding";
  */
 export type ConnectionSettings = SecurityOptions & Required<Pick<SecurityOptions, "credentials">>;
 
+/**
+ * A timeout. `extraMs` returns the time to add to `timeoutMs` if the cluster turns out to run in
+ * slow mode (see {@link markClusterSlow}).
+ */
 export type Timeout = Pick<InitOptions, "timeoutMs" | "extraMs">;
 
 interface CommandState {

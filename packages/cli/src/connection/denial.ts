@@ -6,13 +6,14 @@ import { ConnectionError } from "@quorate/wire/net";
 import { CommandError } from "../shell/errors.ts";
 
 /**
- * The prefix of suggested commands that must be run as the admin. The flag must come directly after
- * `quorate`. Otherwise the CLI would add the current user's credentials when it prints the
- * suggestion.
+ * The start of a suggested command that must be run as the admin. When the CLI prints a suggestion,
+ * it inserts the current user's credentials, unless `--credentials` directly follows `quorate`. So
+ * keep the flag in that position.
  */
 const ADMIN_COMMAND_PREFIX = "quorate --credentials CLUSTER-KEY-FILE";
 export const NEW_CREDENTIALS_COMMAND: string = `${ADMIN_COMMAND_PREFIX} user credentials USER --out FILE`;
 
+/** The parts of an error message: what failed, why it failed, and what the user can try. */
 interface Explanation {
   readonly what: string;
   readonly why: readonly string[];
@@ -86,7 +87,10 @@ function explain(error: RequestError): Explanation {
   };
 }
 
-/** Explains a request that failed for its credentials or permissions. Null for any other failure. */
+/**
+ * Explains a request that failed because of missing or rejected credentials, or a lack of
+ * permission. Returns null for any other failure.
+ */
 export function explainDenial(
   error: RequestError,
   target: { readonly credentialsSource?: string } | null,
@@ -107,7 +111,7 @@ export function explainDenial(
   });
 }
 
-/** The error of a command that cannot work without a built-in role. */
+/** The error for a user who runs `command` without the built-in role that the command requires. */
 export function missingRoleError(command: string, role: string): CommandError {
   return new CommandError("denied", `${command} needs the role ${role}, which this user lacks`, {
     try: [`${ADMIN_COMMAND_PREFIX} user grant-role USER ${role}`],

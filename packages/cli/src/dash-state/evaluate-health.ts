@@ -78,7 +78,10 @@ export function hasAnyStatus({ links }: ClusterState): boolean {
   return [...links.values()].some((link) => link.status !== null);
 }
 
-/** Counts the voters that are still connecting, including new members that have no stream yet. */
+/**
+ * Counts the voters that the dashboard is still connecting to, including new members that it has
+ * not subscribed to yet.
+ */
 function countConnectingVoters(
   links: ClusterState["links"],
   { members, nodes }: ClusterReport,
@@ -92,8 +95,8 @@ function countConnectingVoters(
 }
 
 /**
- * Adds a line to the event feed when a partition starts or ends. Changes in between get no line,
- * because nodes report their cut links one at a time.
+ * Adds a line to the event feed when an injected network partition starts or ends. Changes during
+ * the partition add no line, because the nodes report their blocked connections one at a time.
  */
 function trackPartition(state: ClusterState, before: ClusterState, atMs: number): ClusterState {
   if (state.report === before.report) return state;
@@ -110,17 +113,17 @@ function trackPartition(state: ClusterState, before: ClusterState, atMs: number)
     : "is no longer partitioned";
   const note: FeedNote = { subject: null, severity: isPartitionedNow ? "warning" : "good", text };
   // When a partition heals, events from the rejoining nodes arrive before the status that shows the
-  // healing. The feed should still show the healing first. It sorts a line that `establishes` a
-  // fact before the events that depend on that fact. So this line establishes the fact "rejoined"
-  // for each node that was cut off.
+  // healing. The feed should still show the healing first. The feed sorts causes before their
+  // effects, so use `establishes` to mark this line as the cause of each node's rejoining.
   const establishes = before.cutOffNodeIds.map(OBSERVED_FACTS.rejoined);
   const origin = { node: null, clusterId: state.report.clusterId, establishes };
   return { ...state, cutOffNodeIds, feed: appendNote(state.feed, note, atMs, origin) };
 }
 
 /**
- * Whether any link is cut. A dashboard behind a load balancer has an empty report while it
- * reconnects. The last status received is then used, so that the partition does not appear to end.
+ * Whether fault injection blocks any connection between nodes. If the dashboard connects through a
+ * load balancer, the health report is empty during a reconnect. The last status received is then
+ * used instead, so that the partition does not appear to end.
  */
 function isPartitioned(state: ClusterState): boolean {
   const { members, cuts } = state.report;
@@ -188,7 +191,10 @@ function msSinceRestartRestoredQuorum(
   return hasRestarted ? Math.min(...statuses.map(({ uptimeMs }) => uptimeMs)) : null;
 }
 
-/** Whether any node leads or follows. A leader without a quorum soon steps down (Diss. §6.2). */
+/**
+ * Whether any node is the leader or follows a known leader. This suggests that a quorum exists,
+ * because a leader without a quorum soon steps down (Raft dissertation §6.2).
+ */
 function knowsAnyLeader({ nodes }: ClusterReport): boolean {
   return nodes.some(
     ({ role, leaderId }) => role === "leader" || (role === "follower" && leaderId !== null),

@@ -4,8 +4,9 @@ import { inCausalOrder, type EventOrigin } from "../cluster/events/causal-order.
 import { causalLinks } from "../cluster/events/event-causes.ts";
 
 /**
- * Maximum number of lines. Old commit lines are evicted first, so that hours of writes do not push
- * out a rare event such as an election.
+ * The maximum number of lines in the feed, which is the dashboard's list of recent events. Old
+ * lines about committed entries are evicted first, so that hours of writes do not push out a rare
+ * event such as an election.
  */
 const FEED_MAX_LINES = 500;
 
@@ -34,14 +35,15 @@ export interface FeedLine extends FeedNote {
   /** Increases with each new line, and does not change when the line moves. */
   readonly number: number;
   /**
-   * The time shown, which is normally when the dashboard received the event. If an effect of the
-   * event arrived first, the effect's time is used, so that the cause does not appear later. Events
-   * from before the dashboard connected use the node's timestamp.
+   * The time shown, which is normally when the dashboard received the event. Events can arrive out
+   * of order: a vote may arrive before the start of its election. The cause is then shown with the
+   * time of its effect, so that the cause does not appear later. Events from before the dashboard
+   * connected use the node's timestamp.
    */
   readonly atMs: number;
   /** When the dashboard received the event. */
   readonly receivedMs: number;
-  /** How often it happened within {@link MERGE_WINDOW_MS}. */
+  /** How many times the event happened within {@link MERGE_WINDOW_MS}. */
   readonly occurrenceCount: number;
   /** The index range of a commit line; null for other lines. */
   readonly committedRange: { readonly from: number; readonly to: number } | null;
@@ -115,9 +117,9 @@ export function insertPastEvents(
 }
 
 /**
- * Adds a line that the dashboard itself produced. The line goes at the end, unless `origin` shows
- * that its event caused existing lines. It then goes before those. A repeat within a second only
- * increments the earlier line's `occurrenceCount`.
+ * Adds a line that the dashboard itself produced. The line normally goes at the end. If `origin`
+ * marks the event as the cause of events already in the feed, the line goes before their lines. A
+ * repeat within a second only increments the earlier line's `occurrenceCount`.
  */
 export function appendNote(
   feed: readonly FeedLine[],
@@ -131,8 +133,9 @@ export function appendNote(
 }
 
 /**
- * Inserts a note that is backdated to `sinceMs`. It is never placed before an existing line about
- * the same subject, except for commit lines.
+ * Inserts a note about something that began at `sinceMs`, but was only noticed at `atMs`. The note
+ * is dated `sinceMs`. If the feed has a later line about the same subject, the note gets that
+ * line's time instead, so that it follows that line. Commit lines are ignored in this comparison.
  */
 export function insertBackdatedNote(
   feed: readonly FeedLine[],
@@ -168,8 +171,9 @@ function createLine(reporter: Reporter, event: NodeEvent, atMs: number): Unnumbe
 }
 
 /**
- * Appends a line, or merges it into a recent identical one. It is not merged if its subject had a
- * different event in between, so "lost, regained, lost" stays three lines.
+ * Appends a line, or merges it into a recent identical line. The two are not merged if their
+ * subject had a different event in between. For example, a node that disconnects, reconnects and
+ * disconnects again gets three lines.
  */
 function appendOrMergeLine(feed: readonly FeedLine[], line: UnnumberedLine): readonly FeedLine[] {
   const index = findRecent(

@@ -2,8 +2,8 @@ import type { ClusterState } from "./cluster-state.ts";
 import { newestLineNumber } from "./event-feed.ts";
 
 /**
- * A "moment": a snapshot of the dashboard's cluster state at one time. Successive moments share the
- * objects that did not change.
+ * The cluster as the dashboard saw it at one moment. Successive moments share the objects that did
+ * not change.
  */
 export interface ClusterMoment {
   readonly atMs: number;
@@ -38,7 +38,10 @@ export class RewindBuffer {
     return this.#moments.length >= this.#capacity;
   }
 
-  /** Keeps `currentMoment` if something has happened since the last moment. */
+  /**
+   * Stores `currentMoment` if something has happened since the last stored moment. Nothing is
+   * stored until the members are known and the dashboard is no longer connecting to any voter.
+   */
   addIfChanged(currentMoment: ClusterMoment): void {
     const last = this.#moments.at(-1);
     const { report, connectingVoters } = currentMoment.cluster;

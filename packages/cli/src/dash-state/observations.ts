@@ -4,8 +4,8 @@ import type { LocalNode } from "./local-actions.ts";
 import type { NodeLink } from "./node-link.ts";
 
 /**
- * What the dashboard knows about the nodes. `links` holds its connections to them, by address.
- * `local` holds the processes of a local cluster.
+ * What the dashboard knows about the nodes. `links` holds the dashboard's connections to the nodes,
+ * by address. `localNodes` holds the node processes, if the cluster runs on this machine.
  */
 export interface ObservedState {
   readonly links: ReadonlyMap<string, NodeLink>;
@@ -70,8 +70,8 @@ function isFormerMember(link: NodeLink, allLinks: readonly NodeLink[]): boolean 
         ? b.lastLogIndex - a.lastLogIndex
         : b.lastLogTerm - a.lastLogTerm,
     );
-  // A node that has never replied could belong to any cluster, so search the member lists of all
-  // statuses for the node. Otherwise search only the most up-to-date list.
+  // If the node has never replied, its cluster is unknown, so look for it in every node's member
+  // list. Otherwise look only in the most up-to-date member list of its cluster.
   const statusesToSearch =
     link.status === null ? statusesNewestFirst : statusesNewestFirst.slice(0, 1);
   const members = statusesToSearch.flatMap((status) => status.members);

@@ -18,10 +18,13 @@ export type Health = ClusterHealth | "connecting";
 /**
  * A node's role, or the way in which it is unavailable.
  * - `staging`: a learner that becomes a voter once it has caught up.
+ * - `leaving`: being removed by the membership change in progress.
  * - `retired`: removed from the cluster.
  * - `cutOff`: in a minority partition.
  * - `silent`: a connection may be open, but the node does not reply.
  * - `lost`: unreachable from the dashboard.
+ * - `refused`: the node's peers reject it because it has the wrong data, or the node rejects the
+ * dashboard's connection.
  */
 export type NodeCondition =
   | "leader"
@@ -60,13 +63,16 @@ export interface NodeRow {
   readonly roundTripMs: number | null;
   /** The leader's replication progress for this node. Shown only in a wide terminal. */
   readonly progress: { readonly matchIndex: number; readonly nextIndex: number } | null;
-  /** What the connection or the other nodes reveal about an unavailable node. */
+  /**
+   * Extra text about an unavailable node: a connection error, the other nodes' last contact with
+   * it, or its startup progress.
+   */
   readonly unavailabilityNote: string | null;
   /** The node's process, if the node was started on this machine. */
   readonly localNode: LocalNode | null;
 }
 
-/** What is needed to draw all logs aligned by index. */
+/** The data for drawing the Raft logs of all nodes along one shared axis of log indexes. */
 export interface LogScale {
   readonly lastIndex: number;
   /** The other logs are compared with the leader's. */
@@ -93,12 +99,16 @@ export interface ClusterView {
     readonly readsPerSecond: number | null;
     readonly leader: NodeStatus | null;
     readonly samples: readonly TrafficSample[];
-    /** How far back the graphs reach, if less than usual. */
+    /** The time span that the traffic graphs cover. Set only if it is shorter than the default span. */
     readonly spanMs?: number;
   };
   readonly timeline: Timeline;
+  /** The lines of the dashboard's list of cluster events. */
   readonly feed: readonly FeedLine[];
-  /** The connection attempts, while no node is reachable. */
+  /**
+   * The state of the dashboard's connection (link) to each node, shown while no node is reachable.
+   * Empty if any node is reachable.
+   */
   readonly connectionAttempts: readonly NodeLink[];
 }
 

@@ -21,14 +21,15 @@ import { addSample } from "./traffic.ts";
 import type { NodeUpdate } from "../cluster/observation/cluster-subscriber.ts";
 
 /**
- * A link is the dashboard's connection to one node. It is marked `silent` after this long without a
- * message. A node sends a tick every 500 ms, so by then three ticks have been missed.
+ * The dashboard's connection to one node is called a link. A link is marked `silent` after this
+ * long without a message. A node sends a `tick` heartbeat every 500 ms, so by then three heartbeats
+ * have been missed.
  */
 const SILENT_AFTER_MS = 1_500;
 
 /**
- * A gap this long between clock ticks, which normally come every 250 ms, means that the dashboard
- * itself was starved or suspended.
+ * The dashboard's own timer produces a `clock` input every 250 ms. If two of these inputs are this
+ * far apart, the dashboard process was suspended or got no CPU time.
  */
 const STALLED_AFTER_MS = 750;
 
@@ -42,7 +43,10 @@ export type LinkReport =
 
 /** Everything that can change a {@link ClusterState}. */
 export type DashInput =
-  /** Adds a link. The name "watch" cannot change, because it is stored in recordings. */
+  /**
+   * Adds a link to the node at `address`. Unrelated to key watches: the name "watch" is kept
+   * because recorded dashboard sessions contain it.
+   */
   | { readonly kind: "watch"; readonly address: string; readonly nodeId: NodeId | null }
   | { readonly kind: "forget"; readonly address: string }
   | { readonly kind: "link"; readonly address: string; readonly report: LinkReport }
@@ -74,7 +78,10 @@ export function emptyCluster(atMs: number): ClusterState {
   };
 }
 
-/** The state after `input` at `atMs`. Pure. */
+/**
+ * The dashboard's reducer: returns the state that results from applying `input` at time `atMs`. Has
+ * no side effects.
+ */
 export function reduce(state: ClusterState, input: DashInput, atMs: number): ClusterState {
   return evaluateHealth(state, applyInput(state, input, atMs), atMs);
 }
@@ -225,6 +232,10 @@ function reportReconnect(
   return { ...updated, feed };
 }
 
+/**
+ * Adds a warning to the feed when the dashboard cannot connect to a node, and starts to get its
+ * status through another endpoint, `via`.
+ */
 function warnIfNoDirectLink(
   state: ClusterState,
   link: NodeLink,
@@ -258,9 +269,10 @@ function endLink(
   { problem, retryAtMs }: { readonly problem: LinkProblem; readonly retryAtMs: number },
   atMs: number,
 ): ClusterState {
-  // `problem.verdict` is the link state that the problem implies. `connecting` means only that the
-  // connection dropped, and not why. So a link that is already known to be unavailable keeps its
-  // more specific state. The next attempt will distinguish a dead process from a network failure.
+  // `problem.verdict` is the link state that the connection error suggests. It is `connecting` if
+  // the connection dropped for an unknown reason. In that case, a link that is already unavailable
+  // keeps its more specific state. The next connection attempt will tell a dead process from a
+  // network failure.
   const keepsLinkState = problem.verdict === "connecting" && isUnavailable(link.linkState);
   const linkState = keepsLinkState ? link.linkState : problem.verdict;
   const changed = linkState !== link.linkState;
@@ -276,8 +288,8 @@ function endLink(
   const updated = withLink(state, next);
   if (!changed || link.nodeId === null || !isUnavailable(linkState)) return updated;
   // When a node dies, its peers report the loss before the dashboard's reconnect is refused. The
-  // feed should still show "node is down" first. `origin` holds a line's causal links, and here
-  // marks this line as the cause of the peers' events.
+  // feed should still show "node is down" first. The feed sorts causes before their effects, so use
+  // `establishes` to mark this line as the cause of the peers' events.
   const origin =
     linkState === "refused"
       ? { ...reporterOf(link), establishes: [OBSERVED_FACTS.down(link.nodeId)] }
@@ -288,6 +300,7 @@ function endLink(
   };
 }
 
+/** Identifies the link's node as the source of a feed line. */
 function reporterOf({ nodeId, address, status }: NodeLink): Reporter {
   return { node: nodeId ?? address, clusterId: status?.clusterId ?? null };
 }
@@ -357,8 +370,8 @@ function withLink(state: ClusterState, link: NodeLink): ClusterState {
 
 /**
  * Discards the recorded state if the cluster seems to have been rebuilt, meaning deleted and
- * created again. That is assumed when `status` shows a new `incarnation` and no other node is still
- * connected. An incarnation identifies a node's data directory.
+ * created again. A rebuild is assumed when `status` shows a new data directory id (`incarnation`)
+ * and no other node is still connected.
  */
 function forgetIfRebuilt(state: ClusterState, link: NodeLink, status: NodeStatus): ClusterState {
   const links = [...state.links.values()];
@@ -387,8 +400,9 @@ function forgetIfRebuilt(state: ClusterState, link: NodeLink, status: NodeStatus
     links: new Map(
       links.map((candidate) => [candidate.address, { ...candidate, status: null, lostAtMs: null }]),
     ),
-    // Terms and indexes restart in the new cluster, so new lines must not be causally ordered
-    // against old lines, or merged into them.
+    // The feed uses terms and log indexes to sort and merge its lines, and both start over in the
+    // new cluster. Clear that data from the old lines, so that new lines are not sorted among them
+    // or merged into them.
     feed: state.feed.map((line) => ({ ...line, origin: null, committedRange: null })),
     samples: [],
     entries: new Map(),

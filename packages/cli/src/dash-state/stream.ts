@@ -19,7 +19,10 @@ const CONNECT_TIMEOUT_MS = 1_000;
 /** Status updates requested per second, to match the frame rate. */
 const STATE_RATE_HZ = 10;
 
-/** Past events requested from each node, in one message, so that earlier elections are shown. */
+/**
+ * The most past events to request from each node on connecting, so that the dashboard can show
+ * earlier elections. The events arrive in one message.
+ */
 const EVENT_BACKLOG_MAX = 256;
 
 /** Milliseconds since the Unix epoch on a clock that never goes back. */
@@ -81,8 +84,9 @@ const BROKEN_STREAM_ERRORS: ReadonlySet<ConnectionErrorKind> = new Set([
 const NO_ROUTE_ERRORS: ReadonlySet<ConnectionErrorKind> = new Set(["timeout", "unresolved"]);
 
 /**
- * Classifies the error that ended a stream. `refused` means that no process listens on the port,
- * whereas `turnedAway` means that the node responded and rejected the connection.
+ * Classifies the error that ended a stream. The result's `verdict` is the connection state that the
+ * dashboard shows. `refused` means that no process listens on the port, whereas `turnedAway` means
+ * that the node responded and rejected the connection.
  */
 function classifyStreamError(error: Error): LinkProblem {
   const kind = error instanceof ConnectionError ? error.kind : null;

@@ -21,7 +21,10 @@ export interface LeaderPeriod {
   readonly term: Term;
 }
 
-/** What changed over time, oldest first. */
+/**
+ * The history of the nodes' roles, the leaders and the terms, as the dashboard has observed it.
+ * Each list is ordered oldest first.
+ */
 export interface Timeline {
   readonly rolePeriods: readonly RolePeriod[];
   readonly leaderPeriods: readonly LeaderPeriod[];

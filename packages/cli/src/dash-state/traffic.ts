@@ -29,9 +29,9 @@ export interface TrafficSample {
   readonly commitP99Ms: number | null;
   readonly persistP50Ms: number | null;
   readonly persistP99Ms: number | null;
-  /** Entries in the leader's log after its commit index. */
+  /** The number of entries in the leader's log after its commit index. */
   readonly uncommitted: number | null;
-  /** From the leader to each follower. */
+  /** The round-trip time from the leader to each follower. */
   readonly roundTripsMs: ReadonlyMap<NodeId, number | null>;
   /** Last index of the longest log; 0 if unknown. */
   readonly lastIndex: LogIndex;
@@ -67,7 +67,8 @@ function takeSample(
   const liveStatuses = [...links].flatMap(({ linkState, status }) =>
     linkState === "live" ? (status ?? []) : [],
   );
-  // Remove duplicates: behind a load balancer, the same node reports on two links.
+  // Remove duplicates. Each link is one of the dashboard's connections, and with a load balancer
+  // two connections may lead to the same node.
   const statuses = liveStatuses.filter(
     (status) => status === liveStatuses.find(({ bootId }) => bootId === status.bootId),
   );
@@ -81,8 +82,8 @@ function takeSample(
     });
     const previousCounters = previousSample?.counters.get(status.bootId);
     if (previousCounters !== undefined && elapsedSeconds > 0) {
-      // Prefer the leader's write rate. Every node applies every write, but one that is catching up
-      // does so in a burst.
+      // Prefer the leader's write rate. Every node applies every write, but a node that is catching
+      // up applies them in a burst, which would overstate the rate.
       const applied = Math.max(0, status.writesApplied - previousCounters.writesApplied);
       if (leader === null || status === leader) {
         writesPerSecond = Math.max(writesPerSecond ?? 0, applied / elapsedSeconds);

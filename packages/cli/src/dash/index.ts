@@ -21,7 +21,7 @@ export type { DashOptions } from "./options.ts";
  * - 0: the user quit.
  * - 1: the dashboard failed.
  * - 4: `options.once` is set, and no node replied.
- * - 129, 130 or 143: the process received SIGHUP, SIGINT or SIGTERM.
+ * - 129, 130, 131 or 143: the process received SIGHUP, SIGINT, SIGQUIT or SIGTERM.
  */
 export async function runDash(options: DashOptions): Promise<number | "tour"> {
   const plainReason = options.once ? null : plainOutputReason(options);

@@ -111,7 +111,10 @@ async function waitUntil(
   clearTimeout(timer);
 }
 
-/** Explains a recent episode, such as an election, with one sentence for each of its steps. */
+/**
+ * Finds a recent episode of the given kind, and prints one sentence for each of its steps. An
+ * episode is a sequence of related Raft events, such as an election.
+ */
 async function printExplanation(
   dashboard: Dashboard,
   kind: Episode["kind"],
@@ -158,8 +161,9 @@ function trimTrailingBlanks(lines: readonly string[]): string[] {
 }
 
 /**
- * Whether every directly connected node has sent its past events. Every node has at least one past
- * event, for its own start. So it is enough to check that some event has arrived from each node.
+ * Whether every directly connected node has sent its event history, which a node does when the
+ * dashboard connects. The history is never empty, because a node's startup is an event. So it is
+ * enough to check that some event has arrived from each node.
  */
 function hasPastEvents({ cluster }: Dashboard): boolean {
   const live = [...cluster.links.values()].filter(

@@ -15,13 +15,13 @@ export interface PlainLogOptions {
 
 /**
  * How long an event's line is held back before it is printed. Events from different nodes arrive
- * out of order, so an event that caused this one may still come, and must be printed first. Repeats
- * that arrive in this time are merged into the line.
+ * out of order, and the delay lets a cause be printed before its effect. If the same event repeats
+ * during the delay, one line is printed with a count.
  */
 const HOLD_MS = 1_000;
 /**
- * How long a line is held back while an event that caused it has not arrived yet. The wait is
- * bounded, because that event never arrives if its node was killed.
+ * The longest time for which an event's line waits for the event's cause to arrive. The cause may
+ * never arrive, if the node that would report it was killed.
  */
 const HOLD_MAX_MS = 5_000;
 
@@ -32,8 +32,8 @@ const HOLD_MAX_MS = 5_000;
 export class PlainLog {
   readonly #options: PlainLogOptions;
   /**
-   * The numbers of the lines already printed. A number is forgotten once its line has left
-   * `cluster.feed`, the list of recent events.
+   * The sequence numbers of the printed lines. Only the lines that are still in `cluster.feed`, the
+   * list of recent events, are tracked.
    */
   #printedLineNumbers: ReadonlySet<number> = new Set();
   #lastSummaryKey = "";
@@ -44,7 +44,10 @@ export class PlainLog {
     this.#options = options;
   }
 
-  /** Writes the new lines that can no longer change or move; with `isFinal`, all new lines. */
+  /**
+   * Prints the new lines that have been held back long enough. If `isFinal` is true, prints all new
+   * lines without waiting.
+   */
   update({ cluster, atMs: nowMs }: ClusterMoment, isFinal = false): void {
     const { feed } = cluster;
     this.#queueSummaryIfChanged(selectView(cluster, nowMs));

@@ -35,10 +35,12 @@ export class DashRuntime {
   readonly #includesPastEvents: boolean;
   /** Finds the elections and writes ("episodes") that the user can replay step by step. */
   readonly #episodes: LiveEpisodes;
+  /** Provides the client that reads the selected node's data for the log, node and keys pages. */
   readonly #lookupClient = new LookupClient(() =>
     createStreamClient(this.#clusterClient.endpoints),
   );
   readonly #clusterClient: ClusterClient;
+  /** Polls the Raft events of nodes in slow mode (`up --slow`), so that the events can be animated. */
   readonly #traces = new LiveTraces((address) => this.#getStreamClient().inspect(address), nowMs);
   readonly #timers: NodeJS.Timeout[] = [];
   readonly #closeController = new AbortController();
@@ -146,9 +148,9 @@ export class DashRuntime {
   }
 
   /**
-   * Writes a key. In slow mode (`up --slow`), which is when traces are polled, the write is
-   * animated. It is then sent without a client session, because a session's extra log entries would
-   * delay the write and push the write's entry off the screen.
+   * Writes a key. Traces are polled only in slow mode (`up --slow`), where the dashboard animates
+   * each write. In that mode the write is sent without a client session. A session would add log
+   * entries, which would delay the write and push the write's own entry off the screen.
    */
   async #write(key: string, value: string): Promise<StatusMessage> {
     if (!this.#traces.isPolling) {
@@ -211,9 +213,9 @@ export class DashRuntime {
     const { selected, lookups } = this.dashboard.model();
     if (selected === null) return;
     this.#lastPageFetch.isInFlight = true;
-    // The history page must not use the lookup client, which has to be able to read from a lagging
-    // node. That page reads the newest revision, and a client that has seen a revision never reads
-    // an older one.
+    // A client that has seen a revision refuses older data. The history page reads the newest
+    // revision, so it uses the cluster client. If it used the lookup client, the other pages could
+    // no longer read from a lagging node.
     const client =
       ui.page === "history" ? this.#clusterClient.get() : this.#lookupClient.clientFor(selected);
     const pageData = await lookUp(client, ui, selected, lookups);

@@ -1,7 +1,8 @@
 /*
- * The deployment files that run `quorate archive`, the continuous backup. The archiver does not
- * start until the operator has put a credentials file and an environment file in the `archiver`
- * folder. The archiver is given only those two files, and never the cluster key.
+ * Generates the systemd, Compose and Kubernetes files that run the archiver: `quorate archive`,
+ * which backs up the cluster continuously. The archiver does not start until the operator has put a
+ * credentials file and an environment file in the `archiver` folder. It gets only those two files,
+ * and never the cluster key (the secret that grants full administrative access).
  */
 import type { GeneratedFile } from "./deployment.ts";
 import { CONFIG_FOLDER, STATE_FOLDER } from "./deployment.ts";
@@ -36,8 +37,8 @@ function archiveCommand(
 }
 
 /**
- * The container's script, for `sh -c`. It clears the image's QUORATE_CONFIG, which names a file
- * that only the nodes have.
+ * The script that the container runs with `sh -c`. The image sets QUORATE_CONFIG to the path of a
+ * node's configuration file. The archiver has no such file, so the script clears the variable.
  */
 const CONTAINER_SCRIPT = `set -ae; QUORATE_CONFIG=; . ${INSTALLED_FOLDER}/${ENV_FILE}; ${SET_DEFAULTS_COMMAND}; exec ${archiveCommand((variable) => `"$${variable}"`, INSTALLED_FOLDER)}`;
 

@@ -31,12 +31,12 @@ export interface WrittenFile {
 }
 
 /**
- * The folder that `quorate new` writes its files to. It may exist from an earlier run, finished or
- * not.
+ * The folder that `quorate new` writes its files to. The folder may already exist from an earlier
+ * run, which may have been interrupted.
  */
 export class DeploymentFolder {
   readonly path: string;
-  /** The contents of its configuration file. Null if it has none yet. */
+  /** The contents of the configuration file. Null if that file does not exist yet. */
   readonly settings: Readonly<Record<string, unknown>> | null;
   readonly #clusterId: string;
 
@@ -52,8 +52,9 @@ export class DeploymentFolder {
     if (key !== null) this.#requireSameCluster(KEY_FILE, this.#clusterIdOfKey(key));
     if (this.settings === null) return;
     this.#requireSameCluster(CONFIG_FILE, this.settings["cluster-id"]);
-    // The key is written before the configuration. So a missing key was deleted, or the folder came
-    // from version control.
+    // The key is always written before the configuration. So if only the configuration exists,
+    // either the key was deleted, or the folder was checked out from version control without the
+    // key.
     if (key === null) {
       throw new CommandError("localConflict", `${path} has a configuration, but no ${KEY_FILE}`, {
         why: ["a new key would not fit a cluster that was started with the old one"],
@@ -62,7 +63,7 @@ export class DeploymentFolder {
     }
   }
 
-  /** The nodes in its configuration file. */
+  /** The nodes listed in the configuration file. */
   get nodes(): PlannedNode[] {
     const initialCluster = this.settings?.["initial-cluster"] ?? {};
     const pairs: unknown[][] =
@@ -72,7 +73,10 @@ export class DeploymentFolder {
     return pairs.map(([name, address]) => ({ name: String(name), address: String(address) }));
   }
 
-  /** The `UID:GID` that owns the cluster key, or this process's if there is no key yet. */
+  /**
+   * The `UID:GID` of the key file's owner. If there is no key file yet, the `UID:GID` of this
+   * process.
+   */
   get keyOwner(): string {
     const stats = statSync(join(this.path, KEY_FILE), { throwIfNoEntry: false });
     return `${stats?.uid ?? process.geteuid?.() ?? 0}:${stats?.gid ?? process.getegid?.() ?? 0}`;
@@ -144,7 +148,11 @@ export class DeploymentFolder {
     );
   }
 
-  /** Writes a missing file and, if `mayReplace`, an outdated one. It never replaces an edited file. */
+  /**
+   * Writes the file if it is missing, or if it is outdated and `mayReplace` is true. A file that
+   * the user has edited is never replaced. If the edits conflict with the generated text, that text
+   * is written to `FILE.new` instead.
+   */
   write(file: GeneratedFile, mayReplace: boolean): WrittenFile {
     const { path, belongsToUser = false } = file;
     const existingText = this.read(path);

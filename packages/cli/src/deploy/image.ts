@@ -30,7 +30,7 @@ export const TARBALL: string = `${IMAGE_FOLDER}/quorate.tgz`;
  */
 export const CONTAINER_DATA_DIRECTORY: string = `${STATE_FOLDER}/data`;
 
-/** The user `node` of the base image. */
+/** The uid of the `node` user in the base image. */
 const IMAGE_USER_ID = 1000;
 
 export const DOCKERFILE: GeneratedFile = {

@@ -133,7 +133,10 @@ done
 await "all $count pods are ready and the cluster is healthy" is_healthy
 echo "All pods are up to date, with $(field "$set" '{.spec.template.spec.containers[*].image}')."`;
 
-/** The script that takes the place of the StatefulSet's rolling update. */
+/**
+ * Generates the rollout script, which replaces outdated pods one at a time while keeping a quorum.
+ * The script is used instead of the StatefulSet's built-in rolling update.
+ */
 export function rolloutFile(clusterId: string, namespace: string): GeneratedFile {
   const text = `#!/bin/sh
 # Usage: sh ${ROLLOUT_FILE} [SECONDS]

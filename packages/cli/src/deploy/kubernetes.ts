@@ -93,7 +93,10 @@ export function manifestsContradictFlags(
   );
 }
 
-/** The Kustomize base: everything but the Secret, so that the file can be committed. */
+/**
+ * Generates kubernetes.yaml, the Kustomize base. The file has every resource except the Secret, so
+ * that it can be kept in version control.
+ */
 export function kubernetesFile(
   { clusterId, nodes, etcdPort }: Deployment,
   { namespace, image }: KubernetesTarget,

@@ -67,7 +67,10 @@ export interface DeploymentRequest extends EtcdFlags {
   readonly update?: boolean;
 }
 
-/** What differs between hosts, Compose and Kubernetes. */
+/**
+ * The platform-specific parts of a deployment that `quorate new` generates. The platforms are
+ * systemd on plain hosts, Docker Compose and Kubernetes.
+ */
 export interface Platform {
   readonly deployment: Deployment;
   readonly dataDirectory: string;
@@ -81,7 +84,10 @@ export interface Platform {
    * lists the nodes from before the update.
    */
   readonly startCommands: (running: readonly PlannedNode[]) => string[];
-  /** Commands that restart a running node with changed files. None if `startCommands` does that. */
+  /**
+   * Commands that restart a running node so that it picks up the updated files. Empty if
+   * `startCommands` already restarts the nodes.
+   */
   readonly restartCommands: (node: PlannedNode) => string[];
   /**
    * The nodes whose address has changed. They use their new address only after `startCommands` and
@@ -106,7 +112,7 @@ export interface Platform {
 
 const DEFAULT_NODE_COUNT = 3;
 
-/** The platform that an earlier run wrote the folder for. */
+/** Detects which platform an existing deployment folder was generated for. Null for a new folder. */
 export function detectPlatform(folder: DeploymentFolder): PlatformName | null {
   if (folder.read(KUBERNETES_FILE) !== null) return "kubernetes";
   if (folder.read(COMPOSE_FILE) !== null) return "compose";
@@ -161,9 +167,9 @@ function hostsPlatform(
       const { immediateRestarts, rollingRestarts, added } = hostChanges(running, deployment.nodes);
       return [
         ...installAndStartCommands(target, immediateRestarts, "restart"),
-        // Also start the moved nodes, although they are restarted later, one at a time. Those
-        // restarts wait for a healthy cluster, so a stopped node would block them. Starting a
-        // running node is a no-op.
+        // Nodes in `rollingRestarts` have a new address, and are restarted later, one at a time.
+        // Each restart waits for a healthy cluster, so a stopped node would block it. Make sure
+        // that these nodes are running now. Starting a running node is a no-op.
         ...installAndStartCommands(target, [...rollingRestarts, ...added], "enable --now"),
       ];
     },
@@ -188,7 +194,7 @@ function composePlatform(request: DeploymentRequest, folder: DeploymentFolder): 
     nodes,
     etcdPort: containerEtcdPort(request, folder),
   };
-  // With -f, Compose would not read compose.override.yaml.
+  // Use --project-directory rather than -f, which would make Compose ignore compose.override.yaml.
   const composeCommand = `docker compose --project-directory ${quoteForShell(folder.path)}`;
   return {
     deployment,
@@ -338,7 +344,7 @@ function chooseEtcdPort(flags: EtcdFlags, folder: DeploymentFolder): number | nu
   return configuredPort ?? flags.etcdPort ?? (flags.etcd === true ? ETCD_PORT : null);
 }
 
-/** The URLs for etcd's clients. Empty without that API. */
+/** The URLs of the etcd API. Empty if that API is disabled. */
 function etcdUrls(
   { nodes }: Deployment,
   etcdPortOf: (node: PlannedNode) => number | null,

@@ -50,7 +50,10 @@ SystemCallArchitectures=native
 SystemCallErrorNumber=EPERM
 SystemCallFilter=@system-service`;
 
-/** The unit of one node. `flags` is appended to the daemon's command line. */
+/**
+ * The text of one node's systemd unit file. `unit` is the unit's name. `flags` is appended to the
+ * daemon's command line.
+ */
 export function unitText(unit: string, httpPort: number, flags: string): string {
   return `[Unit]
 Description=Quorate node

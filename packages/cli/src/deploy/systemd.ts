@@ -16,9 +16,11 @@ export function portOf({ address }: PlannedNode): number {
 }
 
 /**
- * The name of a node's systemd unit. A node that is alone on its host normally uses the shared
- * unit, `quorate.service`. That file is identical on all hosts, because the node derives its name
- * from the host's addresses. Any other node has a named unit, `quorate-NAME.service`.
+ * The name of a node's systemd unit. There are two kinds of unit:
+ * - The shared unit, `quorate.service`, normally runs a node that is alone on its host. The file is
+ * the same on all hosts and contains no node name: the node works out its name from the host's
+ * addresses.
+ * - A named unit, `quorate-NAME.service`, runs any other node.
  */
 export function unitName(node: PlannedNode, { nodes, nodesWithNamedUnits }: Deployment): string {
   const isAlone = nodes.every(
@@ -30,13 +32,14 @@ export function unitName(node: PlannedNode, { nodes, nodesWithNamedUnits }: Depl
 }
 
 /**
- * The nodes that keep a named unit file, `quorate-NAME.service`, because an earlier run of `quorate
- * new` wrote that file. A new node that reuses a removed node's name inherits the file, because the
- * file does not show which node it was written for.
- * A unit file without a checksum line is ignored, because it comes from release 0.2.0 and may be
- * unused. When a node became the only node on its host, 0.2.0 switched it to `quorate.service` and
- * left the old file behind. The operator can mark such a file as in use by creating
- * `quorate-NAME.service.new`.
+ * Finds the nodes for which an earlier run of `quorate new` wrote a named unit,
+ * `quorate-NAME.service`. These nodes keep that unit. The match is by name, so a new node with a
+ * removed node's name also gets a named unit.
+ *
+ * Generated files contain a checksum, except those from release 0.2.0. That release could switch a
+ * node to `quorate.service`, once the node was alone on its host, and leave the unused named file
+ * behind. So a file without a checksum is ignored. If such a file is still in use, the operator
+ * says so by creating `quorate-NAME.service.new`.
  */
 export function findNodesWithNamedUnits(
   previousDeployment: Deployment,
@@ -72,8 +75,9 @@ export function leftoverUnitWarnings(
 }
 
 /**
- * The HTTP port for a node's metrics and health probes. With a named unit, it is the node's own
- * port plus a fixed offset, so that it stays the same when other nodes are added or removed.
+ * The HTTP port for a node's metrics and health probes. A node with a named unit gets its main port
+ * plus a fixed offset, or the next free port. The offset keeps the HTTP port stable when other
+ * nodes are added or removed.
  */
 export function httpPortOf(node: PlannedNode, deployment: Deployment): number {
   const usesSharedUnit = (one: PlannedNode): boolean => unitName(one, deployment) === SHARED_UNIT;
@@ -181,7 +185,10 @@ export function disableCommand(node: PlannedNode, deployment: Deployment): strin
   return `ssh -o ConnectTimeout=10 root@${hostOf(node)} ${disable} || echo 'warning: if ${node.name} still runs, or its host returns, run there: ${disable}'`;
 }
 
-/** The commands that install the folder's files on the hosts of `nodes`, and start those nodes. */
+/**
+ * The commands that copy the generated files from `folder` to the hosts of `nodes`, and start those
+ * nodes.
+ */
 export function installAndStartCommands(
   { deployment, etcdPorts, folder }: InstallContext,
   nodes: readonly PlannedNode[],

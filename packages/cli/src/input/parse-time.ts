@@ -14,8 +14,8 @@ const UNITS: readonly (readonly [name: RegExp, unitMs: number])[] = [
   [/^(?:w|weeks?)$/u, 7 * DAY_MS],
 ];
 /**
- * Matches one number with its unit, such as `1.5h` in `1.5h ago`. A decimal comma is accepted, but
- * `1,500` is not, because that comma could also be a thousands separator.
+ * Matches one number with its unit, such as `1.5h` in `1.5h ago`. A decimal comma is accepted, as
+ * in `1,5h`. But `1,500` is rejected, because that comma could also be a thousands separator.
  */
 const AGE_PART = /(\d{1,9}(?:\.\d+|,\d{1,2})?) ?([a-z]+) ?/gu;
 
@@ -84,7 +84,10 @@ export function rejectMonthUnit(text: string): void {
   });
 }
 
-/** The length of `1h 30m` or `2 days` in ms, or null. A day has 24 hours. */
+/**
+ * Parses a duration such as `1h 30m` or `2 days` into milliseconds. Returns null if the text is not
+ * a duration. A day always counts as 24 hours.
+ */
 export function parseAge(text: string): number | null {
   let ageMs = 0;
   const rest = text.replaceAll(AGE_PART, (_, count: string, unit: string) => {

@@ -90,9 +90,9 @@ export function describeKey(key: Uint8Array): string {
 /** Formats a key as arguments for a suggested command, with any flag that it needs. */
 export function formatKeyArguments(key: Uint8Array): string {
   const text = textOfBytes(key);
-  // Use base64 if the key contains NUL, which no argument can hold. Also use it if the key contains
-  // "quorate ": the code that prints suggested commands would take that text for the start of a
-  // command.
+  // Use base64 if the key contains NUL, which no argument can hold. Also use base64 if the key
+  // contains this program's name followed by a space. The code that prints suggested commands would
+  // mistake that text for the start of a command.
   if (key.includes(0) || text.includes("quorate ")) {
     return `--key-base64 ${Buffer.from(key).toString("base64")}`;
   }

@@ -260,7 +260,10 @@ function addDel(program: Command, onStep: OnStep): void {
     );
 }
 
-/** Splits a line into words: bare, `"…"` with Go's escapes, or literal `'…'`. */
+/**
+ * Splits a line into words. A word is unquoted, double-quoted with Go's escape sequences, or
+ * single-quoted and taken literally.
+ */
 function splitWords(line: string): string[] {
   const words: string[] = [];
   WORD_PATTERN.lastIndex = 0;

@@ -11,7 +11,10 @@ import { childDaemonProgram, daemonEnvironment } from "../local-cluster/processe
 import { runLabProgram } from "../process/lab-program.ts";
 import { ChildDaemon } from "../process/child-daemon.ts";
 
-/** The initial cluster of a story, which is a scripted Raft lesson. The nodes are n1, n2, … */
+/**
+ * The cluster with which a story starts. A story is one of the scripted Raft lessons that `quorate
+ * lab` runs on real nodes, and can show as an animation. The nodes are n1, n2, …
+ */
 export interface ClusterSetup {
   readonly voters: number;
   /** Extra nodes that run and wait to be added to the cluster. */
@@ -31,15 +34,17 @@ export interface ClusterSetup {
   /** Runs at the speed of `quorate up --slow`. */
   readonly isSlow?: boolean;
   /**
-   * Turns on pre-votes and real election timeouts, which are normally off while a story is animated
-   * (see `isBasicRaft`). The value says whether the animation draws the pre-votes.
-   * Set it if the story is about pre-votes or needs a real timeout, for example to make an isolated
-   * leader step down or to time out a snapshot transfer.
+   * An animated story normally runs with `isBasicRaft`. Setting this field to either value prevents
+   * that, so the nodes use pre-votes and their election timers expire on their own. The value says
+   * whether the animation draws the pre-vote messages.
+   *
+   * Set this field if the story is about pre-votes or needs a timer to expire, for example to make
+   * an isolated leader step down or to time out a snapshot transfer.
    */
   readonly preVotes?: "shown" | "hidden";
   /**
-   * Elections work as in the Raft paper, without pre-votes. Unless the nodes are slow, an election
-   * timer expires only when the story triggers it.
+   * Elections work as in the Raft paper, without pre-votes. Unless `isSlow` is set, the election
+   * timeout is also so long that an election starts only when the story forces one.
    */
   readonly isBasicRaft?: boolean;
   readonly flags?: readonly string[];
@@ -50,9 +55,10 @@ const NODES_MAX = 9;
 /** Longer than the default, so that a busy machine causes no unscripted election. */
 const ELECTION_TIMEOUT_MS = 750;
 /**
- * The flags for elections without pre-votes. They also set a long heartbeat interval. At each
- * heartbeat, the leader resends any AppendEntries probe that has no reply yet. With a long
- * interval, the reply arrives first, so there are no duplicates.
+ * The flags for `isBasicRaft`: no pre-votes, and a long heartbeat interval. While a leader is
+ * searching for the point where a follower's log matches its own, it resends an unanswered
+ * AppendEntries at each heartbeat. With a long interval the reply arrives first, so the animation
+ * shows no duplicate messages.
  */
 const BASIC_RAFT_FLAGS = ["--plain-elections", "--heartbeat-ms", "400"];
 const LONG_ELECTION_TIMEOUT_MS = 600_000;

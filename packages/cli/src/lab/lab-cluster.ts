@@ -25,14 +25,17 @@ interface Polling {
 /** Timeout for a step that normally takes a second or two. */
 const STEP_TIMEOUT_MS = 30_000;
 const POLLING: Polling = { timeoutMs: STEP_TIMEOUT_MS, intervalMs: 40 };
-/** For slow mode, in which elections follow real random timeouts and may take many rounds. */
+/**
+ * Used when the nodes run slowed down (`isSlow`). Election timers then expire on their own at
+ * random times, so an election may take many rounds.
+ */
 const SLOW_POLLING: Polling = { timeoutMs: 180_000, intervalMs: 200 };
 const LOG_TAIL_ENTRIES = 16;
 
 /**
- * Observes and controls the cluster of a scripted Raft lesson, called a story. The story decides
- * who starts an election: a gate drops each node's pre-votes until the story lets that node
- * campaign. Basic Raft has no pre-votes, so there the story instead forces the chosen node's
+ * Observes and controls the cluster of a scripted Raft lesson. The script decides which node starts
+ * an election: each node's outgoing pre-votes are dropped until the script lets that node campaign.
+ * With `isBasicRaft`, pre-voting is disabled, so the script instead forces the chosen node's
  * election timer to expire.
  */
 export class LabCluster {
@@ -97,7 +100,8 @@ export class LabCluster {
   async begin(setup: ClusterSetup): Promise<void> {
     this.#cutLinks = [];
     this.#delayMs = 0;
-    // On a very busy machine a node may campaign before its gate is set. If so, start over.
+    // On a very busy machine, a node may start an election before its pre-votes are blocked. If so,
+    // start over.
     await this.poll("all nodes start without an election", async () => {
       await this.close();
       await this.daemons.reset(setup);
@@ -125,7 +129,10 @@ export class LabCluster {
     await this.daemons.kill(id);
   }
 
-  /** Injects a fault. Resolves with a function that removes it. */
+  /**
+   * Injects a fault into node `id`, and resolves with a function that removes the fault. `aim`
+   * activates a fault for the given number of milliseconds, and 0 removes the fault.
+   */
   async injectFault(id: NodeId, fault: AimedFault): Promise<() => Promise<void>> {
     const node = this.inspectionClient.inspect(this.daemons.addressOf(id));
     await node.aim(fault, FAULTS_TTL_MAX_MS);
@@ -188,7 +195,10 @@ export class LabCluster {
     return this.applyLinkFaults();
   }
 
-  /** Sends the current link cuts to the running nodes, and delays every other link by `delayMs`. */
+  /**
+   * Tells the running nodes which peer connections to block for the current partition, and to delay
+   * messages on all other peer connections by `delayMs`.
+   */
   protected async applyLinkFaults(delayMs: number = this.#delayMs): Promise<void> {
     const { daemons } = this;
     this.#delayMs = delayMs;

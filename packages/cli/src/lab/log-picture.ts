@@ -14,8 +14,8 @@ export interface NodeLogView extends Pick<
 }
 
 /**
- * Scenarios prefill the logs with entries whose text has this prefix. For such an entry, only the
- * term is drawn.
+ * Some lab scenarios start with placeholder entries already in the logs. The text of these
+ * prefilled entries has this prefix, and only their terms are drawn.
  */
 const PREFILLED_PREFIX = "put log=";
 

@@ -22,7 +22,10 @@ export interface Story {
   play(lab: StoryRunner): Promise<void>;
 }
 
-/** A run in the simulator, which can disable a Raft rule. */
+/**
+ * A part of a story that runs in the simulator instead of on real nodes. The simulator can disable
+ * the story's Raft rule, to show what goes wrong without it.
+ */
 export interface Simulation {
   readonly name: string;
   readonly rule: "with-rule" | "without-rule";
@@ -35,10 +38,11 @@ export function formatFurtherReading({ furtherReading }: Story): string {
 }
 
 /**
- * Runs a story on a cluster, and prints the narration as text. The logs that it draws, the events
- * that it quotes and the facts that it checks all come from the running nodes.
- * A story can also be played as an animation. The methods for that, such as `caption`, do nothing
- * here, and are overridden by `RecordingStoryRunner`.
+ * Runs a story on a cluster, and prints the narration as text. The Raft logs, events and checked
+ * facts in the narration all come from the running nodes.
+ *
+ * A story can also be played as an animation, by the subclass `RecordingStoryRunner`. The methods
+ * that control the animation, such as `caption`, do nothing in this class.
  */
 export class StoryRunner extends LabCluster {
   readonly #narration: NarrationSink;
@@ -105,7 +109,10 @@ export class StoryRunner extends LabCluster {
     await this.#narration.pause();
   }
 
-  /** Adds legend sentences, skipping those that this story has already shown. */
+  /**
+   * Prints sentences that explain the notation in a drawing of the logs. Skips those that this
+   * story has already shown.
+   */
   addLegend(...sentences: readonly string[]): void {
     const unexplained = sentences.filter((sentence) => !this.#shownLegendSentences.has(sentence));
     for (const sentence of unexplained) this.#shownLegendSentences.add(sentence);

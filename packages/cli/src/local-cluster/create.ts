@@ -126,7 +126,10 @@ async function portConflictRemedies(
   ];
 }
 
-/** @throws CommandError `localConflict` if a node's port is in use. Nothing was started. */
+/**
+ * Checks that the nodes' ports are free, before any node is started.
+ * @throws CommandError with the code `localConflict` if a port is in use.
+ */
 export async function checkPorts(
   nodes: readonly LocalNode[],
   check: PortCheckOptions,
@@ -166,6 +169,7 @@ function newNodes(nodeCount: number, basePort: number): LocalNode[] {
 /** The ports and folders of a cluster that does not exist yet. */
 export interface ClusterPlan {
   readonly nodes: LocalNode[];
+  /** The numbers to add to a node's main port to get its HTTP and etcd ports. */
   readonly offsets: PortOffsets;
   /** The cluster's own folder under `stateRoot`, the parent folder of all local clusters. */
   readonly clusterFolder: string;
@@ -209,9 +213,10 @@ export async function planCluster(
 }
 
 /**
- * Creates the folder of a new cluster, with permanent ports and a unique cluster id.
+ * Creates a new cluster's folder and `cluster.json`. That file records a unique cluster id, and the
+ * ports that the nodes use on every start.
  *
- * @throws CommandError `localConflict` if a port is in use.
+ * @throws CommandError with the code `localConflict` if a port is in use.
  */
 export async function createCluster(
   stateRoot: string,

@@ -11,24 +11,31 @@ import { describeStartingNodes } from "./processes/start-progress.ts";
 export type { LaunchedNode };
 
 /**
- * A start that makes no progress for this long has stalled. A busy machine can need several
- * seconds.
+ * A node whose startup makes no progress for this long counts as stalled. The limit is generous,
+ * because startup can take several seconds on a busy machine.
  */
 const STALL_TIMEOUT_MS = 30_000;
 
 export interface LaunchOptions {
   /** Overall timeout, even for nodes that make progress. Default: none. */
   readonly totalTimeoutMs?: number | null;
-  /** Whether to stop waiting for a node once it reports a slow start. Default: false. */
+  /**
+   * A node whose startup takes long reports its progress. If true, stop waiting for a node at its
+   * first progress report, and let the node finish starting in the background. Default: false.
+   */
   readonly detachIfSlow?: boolean;
   readonly signal: AbortSignal | null;
   /** The exit reason recorded for nodes that are killed because the launch failed. */
   readonly rollbackReason: string;
-  /** Whether the nodes are new and have no data. If so, one failure kills all that were started. */
+  /**
+   * Whether the nodes are new and have no data. If so, and one node fails to start, all nodes of
+   * this launch are killed.
+   */
   readonly areNodesNew?: boolean;
   /**
-   * Called once all processes are running, so that the caller can release the cluster's lock while
-   * the nodes become ready. Not called if `cluster.json` must still be updated afterwards.
+   * Called once all processes are running, so that the caller can release its lock on the local
+   * cluster's folder while the nodes become ready. Not called if `cluster.json` must be updated
+   * once the nodes are ready, because that update needs the lock.
    */
   readonly onSpawned?: () => void;
 }

@@ -34,8 +34,10 @@ const KILL_WAIT_MS = 10_000;
 const GRACE_DEFAULT_MS = 5_000;
 
 /**
- * A cluster of processes on this machine. Process state is never cached: each call reads the files
- * and queries the operating system, so several commands can run concurrently.
+ * A cluster of processes on this machine. The cluster's folder holds its settings in
+ * `cluster.json`, and each node has a `run.json` that identifies the node's latest process. Process
+ * state is never cached: each call reads the files and queries the operating system, so several CLI
+ * commands can run concurrently.
  */
 export class LocalCluster {
   #file: ClusterFile;
@@ -148,8 +150,9 @@ export class LocalCluster {
 
   /**
    * Starts a stopped node with its existing data and port, and waits until it completes a
-   * handshake. With `waitOptions.detachIfSlow`, the wait also ends when the node reports a slow
-   * start. The node then goes on starting in the background, and the result's `bootId` is null.
+   * handshake. With `waitOptions.detachIfSlow`, the wait also ends if the node reports that its
+   * startup is taking long. The node then goes on starting in the background. The result's `bootId`
+   * is null in that case, because only the handshake provides this id.
    * @throws UnfinishedStartError if the process is running but does not become ready.
    * @throws CommandError `failed`, with the end of its log, if the process exits.
    */
@@ -273,8 +276,9 @@ export class LocalCluster {
   }
 
   /**
-   * Turns slow mode on or off. The caller must hold the cluster's lock.
-   * @throws CommandError if a node runs in the other mode.
+   * Turns slow mode on or off. Slow mode slows Raft down so that a person can watch it. The caller
+   * must hold the cluster's lock.
+   * @throws CommandError if this would change the mode while a node is running.
    */
   setSlow(slow: boolean): void {
     if (slow === (this.file.slow ?? false)) return;
@@ -301,7 +305,10 @@ export class LocalCluster {
     this.#updateClusterFile(change);
   }
 
-  /** Records that the restore has finished, after which the nodes start like any others. */
+  /**
+   * Records that the cluster has been restored from its backup, so that later starts do not restore
+   * it again.
+   */
   recordRestored(): void {
     this.#updateClusterFile({
       bootstrapped: true,
@@ -327,9 +334,9 @@ export class LocalCluster {
   }
 
   /**
-   * Removes a stopped node. If it `wasMember`, its name is never reused. Its logs and data are
-   * deleted only if `purge` is set and they belong to this cluster. Returns the paths that remain.
-   * The caller must hold the cluster's lock.
+   * Removes a stopped node. If `wasMember` is set, the node's name is never reused. Its logs and
+   * data are deleted only if `purge` is set and they belong to this cluster. Returns the paths that
+   * remain. The caller must hold the cluster's lock.
    */
   removeNode(
     id: NodeId,

@@ -1,8 +1,10 @@
 /*
- * `up --fresh --from` moves the old cluster into a folder `before-restore`, and deletes it only
- * once the restore has succeeded. The old `cluster.json` is the first file moved there and the last
- * moved back. So if a later command finds that file in `before-restore`, it knows that an earlier
- * command was interrupted.
+ * `up --fresh --from` replaces a cluster with one restored from a backup. It first sets the old
+ * cluster aside, by moving it into a folder named `before-restore`. The old cluster is deleted only
+ * once the restore has succeeded.
+ *
+ * The old `cluster.json` is the first file moved there and the last moved back. So if a later
+ * command finds that file in `before-restore`, it knows that an earlier command was interrupted.
  */
 import { lstatSync, readlinkSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { basename, dirname, isAbsolute, join, resolve, sep } from "node:path";
@@ -29,7 +31,7 @@ const SET_ASIDE_FOLDER = "before-restore";
  * `file.directory` is still the path from before the move.
  */
 export interface SetAsideCluster extends FoundCluster {
-  /** The cluster's folder in the state root. */
+  /** The cluster's own folder, inside the directory that holds all local clusters (`stateRoot`). */
   readonly clusterFolder: string;
 }
 
@@ -57,7 +59,8 @@ export function isReplacementComplete({ clusterFolder, file }: SetAsideCluster):
  * its lock.
  */
 export function setAside(cluster: LocalCluster): void {
-  // This writes a missing `cluster.json`, and records the new location of a cluster that was moved.
+  // If this folder is the original (`own`) and not a copy, bring `cluster.json` up to date first:
+  // write the file if it is missing, and record the new location if the folder was moved.
   if (cluster.location.kind === "own") cluster.prepareForChange();
   const { stateRoot, name, file, location } = cluster;
   const paths = pathsToMove({ clusterFolder: join(stateRoot, name), file, location });
@@ -124,7 +127,7 @@ function repairLinks(directory: string, name: string): void {
   });
 }
 
-/** In the order in which they are set aside. */
+/** The cluster's files and folders, in the order in which they are moved into `before-restore`. */
 function pathsToMove({ clusterFolder, file, location }: SetAsideCluster): string[] {
   const keyPath = keyPathOf(file);
   const dataPaths = [

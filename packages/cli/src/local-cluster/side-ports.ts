@@ -1,7 +1,7 @@
 /*
- * Besides its main port, a local node can listen on two "side ports": one for metrics and probes
- * over HTTP, and one for etcd's API. Each side port is stored as an offset from the node's main
- * port. All nodes of a cluster use the same offsets.
+ * Besides its main port, a local node can listen on two "side ports": an HTTP port for metrics and
+ * health probes, and a port for etcd's API. Each side port is stored as an offset from the node's
+ * main port. All nodes of a cluster use the same offsets.
  */
 import { CommandError } from "../shell/errors.ts";
 import type { LocalCluster } from "./local-cluster.ts";

@@ -13,13 +13,16 @@ export type JsonValue =
   | readonly JsonValue[]
   | { readonly [name: string]: JsonValue };
 
-/** Bytes in JSON: text where they are UTF-8, otherwise `{"base64": …}`. */
+/** Converts bytes to JSON: a string if the bytes are valid UTF-8, otherwise `{"base64": …}`. */
 export function jsonBytes(bytes: Uint8Array): JsonValue {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   return isUtf8(buffer) ? buffer.toString("utf8") : { base64: buffer.toString("base64") };
 }
 
-/** Terms, indexes and revisions are strings, because JSON parsers round large numbers. */
+/**
+ * Converts an integer such as a term, index or revision to a string, because JSON parsers round
+ * large numbers.
+ */
 export function jsonCount(count: number | null): string | null {
   return count === null ? null : String(count);
 }
@@ -72,7 +75,10 @@ export async function* jsonDocumentChunks<Item>(
   yield `${chunk}${isEmpty ? "" : "\n  "}${tail}`;
 }
 
-/** An NDJSON line without version and kind, for streams whose header has them. */
+/**
+ * Formats an NDJSON line without `apiVersion` and `kind`. Used when the stream's first line already
+ * has those fields.
+ */
 export function plainJsonLine(fields: Readonly<Record<string, JsonValue>>): string {
   return `${terminalSafeJson(fields)}\n`;
 }

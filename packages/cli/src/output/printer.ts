@@ -10,7 +10,7 @@ import { alignedTable, boxedTable, type Table, tabSeparated } from "./table.ts";
 export const OUTPUT_FORMATS = ["simple", "table", "json"] as const;
 export type OutputFormat = (typeof OUTPUT_FORMATS)[number];
 
-/** A destination for output: a process stream, or a test's collector. */
+/** A destination for output: stdout, stderr, or an object that captures the output in a test. */
 export interface TextSink {
   readonly isTTY?: boolean;
   write(chunk: string | Uint8Array): unknown;
@@ -25,7 +25,7 @@ interface PrinterOptions {
   readonly hex?: boolean;
   readonly color: boolean;
   readonly hints: Hints;
-  /** Only results and errors. */
+  /** Whether to print only results and errors (`-q`). */
   readonly quiet: boolean;
   /** Also logs to stderr how the target cluster was chosen and how each node replied. */
   readonly verbose: boolean;
@@ -55,8 +55,12 @@ export class Printer {
   readonly isTerminal: boolean;
   readonly isHex: boolean;
   readonly paint: Painter;
+  /** Colours text for stderr, as `paint` does for stdout. */
   readonly paintError: Painter;
-  /** Rewrites suggested commands so that they can be pasted. */
+  /**
+   * Rewrites the commands that messages suggest, so that they invoke the program as the user did
+   * and select the same cluster.
+   */
   readonly hints: Hints;
   readonly #options: PrinterOptions;
 
@@ -76,7 +80,10 @@ export class Printer {
     this.#options.stdout.write(`${terminalSafe(text, this.paint)}\n`);
   }
 
-  /** Prints a table. Omitted in JSON. `readable` keeps headings and alignment even in a pipe. */
+  /**
+   * Prints a table. Omitted in JSON. When stdout is not a terminal, the `scripted` layout prints
+   * tab-separated rows, while the `readable` layout keeps the headings and alignment.
+   */
   table(table: Table, layout: "scripted" | "readable" = "scripted"): void {
     if (this.format === "json") return;
     const rows = table.rows.map((cells) =>
@@ -106,7 +113,10 @@ export class Printer {
     await once(stdout, "drain").catch(() => undefined);
   }
 
-  /** Prints one of a stream of results as a JSON line. Omitted in the other formats. */
+  /**
+   * Prints one result as a line of JSON, for commands that stream their results. Omitted in the
+   * other formats.
+   */
   async printJsonLine(kind: string, fields: Readonly<Record<string, JsonValue>>): Promise<void> {
     if (this.format === "json") await this.writeAndDrain(jsonLine(kind, fields));
   }

@@ -2,7 +2,10 @@ import type { NodeId } from "@quorate/wire";
 import type { MessageFact, NodeRecord, TraceEvent } from "./trace-event.ts";
 import { isMessageEvent, isTransition, messageKey } from "./trace-event.ts";
 
-/** Each node's events, in that node's order. */
+/**
+ * Each node's trace events, in the order in which they happened on that node. An event's `fact`
+ * says what happened, such as sending or receiving a message.
+ */
 export type EventsByNode = ReadonlyMap<NodeId, readonly TraceEvent[]>;
 
 export interface OrderedEvent {
@@ -19,7 +22,7 @@ export interface OrderedEvent {
   matchingEvent: OrderedEvent | null;
 }
 
-/** The sends and receipts of one message and of its identical retries. */
+/** The send events and receive events of one message and of its identical retries. */
 interface MessageGroup {
   readonly sends: TraceEvent<MessageFact>[];
   readonly receipts: TraceEvent<MessageFact>[];
@@ -31,9 +34,9 @@ interface MessageGroup {
 }
 
 /**
- * Merges the nodes' event lists so that every receipt follows its send. Timestamps decide the order
- * only between events that do not depend on each other. Also returns `shifts`, the milliseconds
- * added to each node's clock.
+ * Merges the nodes' event lists so that every receive event follows its send event. Timestamps
+ * decide the order only between events that do not depend on each other. Also returns `shifts`, the
+ * milliseconds added to each node's clock.
  */
 export function causalOrder(
   eventsByNode: EventsByNode,
@@ -59,8 +62,8 @@ export function causalOrder(
         ? tieBreakRank(one, order) - tieBreakRank(other, order)
         : timeOf(one) - timeOf(other),
     );
-    // If no event is ready, some receipt has no matching send: its message was duplicated, or was
-    // sent before the sender's trace begins.
+    // If no event is ready, some receive event has no matching send event. Its message was
+    // duplicated, or was sent before the sender's trace begins.
     const event =
       nextEventPerNode.find(isReady) ??
       nextEventPerNode.find((one) => hasMergedSend(groups.get(one))) ??
@@ -154,7 +157,8 @@ function clockShifts(
   groups: ReadonlySet<MessageGroup>,
   records: readonly NodeRecord[],
 ): Map<NodeId, number> {
-  // Identical retries can be paired with their receipts only if none of them was lost.
+  // Retries of a message look identical. So the first send event can be paired with the first
+  // receive event only if no copy was lost.
   const deliveries = [...groups].flatMap(({ sends, receipts }) => {
     const [[send], [receipt]] = [sends, receipts];
     const isPaired =

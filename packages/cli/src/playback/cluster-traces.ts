@@ -8,12 +8,15 @@ import { parseNodeId, type TraceLine } from "./trace-page.ts";
 import { TraceReader } from "./trace-reader.ts";
 
 /**
- * Clock skews below this are ignored as measurement noise. A node's trace is fetched in pages, and
- * its skew is a page's last timestamp minus the time of the fetch. Saved recordings store the fetch
- * time only to within 250 ms.
+ * Clock skews below this are ignored as measurement noise. A node's skew is estimated as the last
+ * timestamp in its trace minus the time when the trace was fetched. Saved recordings store the
+ * fetch time only to within 250 ms.
  */
 const SKEW_MIN_MS = 500;
-/** How many earlier spans are kept per node. A span is a part of a trace without gaps. */
+/**
+ * A span is a part of a trace without gaps. This many spans are kept per node, in addition to the
+ * span that is being read.
+ */
 const SPANS_MAX = 64;
 /**
  * The most nodes whose traces are kept: several times the largest cluster, to allow for membership
@@ -21,15 +24,20 @@ const SPANS_MAX = 64;
  */
 const NODES_MAX = 64;
 
-/** Reads each node's trace of Raft events, page by page, and retains a bounded number of the events. */
+/**
+ * Reads each node's trace (its record of Raft events), and keeps a bounded number of the events. A
+ * trace is fetched from its node in batches, called pages.
+ */
 export class ClusterTraces implements Traces {
+  /** For each node whose trace is currently unreadable, the reason. */
   readonly problems: Map<NodeId, string> = new Map();
   readonly #nodes = new Map<NodeId, TracedNode>();
   readonly #detailedEventsMax: number;
 
   /**
-   * @param detailedEventsMax - how many of each node's latest events to keep unfiltered, including
-   * heartbeats. Collecting them makes reading much slower.
+   * @param detailedEventsMax - normally only events about elections and writes are kept. In
+   * addition, this many of each node's latest events of any kind are kept, including heartbeats.
+   * Collecting those events makes reading much slower.
    */
   constructor(detailedEventsMax = 0) {
     this.#detailedEventsMax = detailedEventsMax;
@@ -40,8 +48,9 @@ export class ClusterTraces implements Traces {
   }
 
   /**
-   * Reads one `trace` line of a recording, which holds one page. If the line is not from the node
-   * `expectedNodeId`, ignores it and returns false.
+   * Reads one page of a trace. `text` is the page as a line of JSON, in the format of a recording's
+   * `trace` lines. If the page is not from the node `expectedNodeId`, ignores the page and returns
+   * false.
    */
   addLine(text: string, expectedNodeId?: NodeId): boolean {
     let line: TraceLine;
@@ -67,7 +76,10 @@ export class ClusterTraces implements Traces {
     return true;
   }
 
-  /** Updates the estimates of clock skew, given that the pages so far were all read by `nowMs`. */
+  /**
+   * Updates the estimate of each node's clock skew. `nowMs` is a time by which all pages added so
+   * far had been fetched.
+   */
   estimateSkew(nowMs: number, onlyNodeId?: NodeId): void {
     for (const node of this.#nodes.values()) {
       if (node.nodeId === (onlyNodeId ?? node.nodeId)) node.estimateSkew(nowMs);

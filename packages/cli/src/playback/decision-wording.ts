@@ -111,7 +111,11 @@ function timeoutClause({ id, view, electionTicks }: DecisionContext): string {
   return `${id}'s ${timerAdjective}election timer expires`;
 }
 
-/** Why a node refuses `request`, as a clause. */
+/**
+ * Why a node refuses a vote or pre-vote, as a clause for use in a sentence. `belowVoteFloor` means
+ * that the node's log was damaged, and the candidate's log is behind the point where the node's log
+ * used to end.
+ */
 export function refusalClause(
   reason: Refusal,
   { id, view }: DecisionContext,

@@ -15,8 +15,8 @@ const RESULT_WINDOW_MS = 1000;
 /** A pause of at least this length, with no message in flight, separates two election attempts. */
 const ATTEMPT_GAP_MIN_MS = 50;
 /**
- * Without a quorum, election rounds repeat indefinitely, so only this many of the first and the
- * last steps are shown.
+ * The dashboard replays an election step by step. Without a quorum, voting repeats indefinitely, so
+ * the replay shows only this many steps from the start and from the end.
  */
 const FIRST_STEPS_SHOWN = 40;
 const LAST_STEPS_SHOWN = 120;
@@ -52,10 +52,14 @@ export function findElections({ records }: Traces): Election[] {
 }
 
 /**
- * Builds an episode: the steps in which the dashboard replays an election. Returns null if no trace
- * shows a campaign. The result's `atMs` is on the nodes' clocks.
- * Each trace event has a `fact`, which says what happened. The kind `turn` means that a node
- * changed state, for example by becoming a candidate.
+ * Builds the dashboard's step-by-step replay of an election, called an episode. The input is the
+ * nodes' traces: their recordings of Raft events. Returns null if no trace shows a campaign.
+ *
+ * Each event's `fact` says what happened. A fact of kind `turn` is a state change, such as becoming
+ * a candidate.
+ *
+ * In the result, `foldedSteps` is a shorter version of `steps` that merges ("folds") similar steps,
+ * such as those of one broadcast. `atMs` is on the nodes' clocks.
  */
 export function electionEpisode(
   traces: Traces,
@@ -112,9 +116,9 @@ function isCampaign({ fact }: TraceEvent): boolean {
 
 /**
  * Whether to hide an AppendEntries or AppendEntriesReply that has a send event but no receive
- * event. Such a message was not necessarily lost. Only a few of a new leader's messages are kept
- * from each node's trace, and the sender's and the receiver's may be different ones. So the send is
- * shown only if no other message of its type is shown on that link.
+ * event. Only a few of these events are kept from each node's trace, so the message may well have
+ * arrived. The send is therefore shown only if no other message of its type is shown from that
+ * sender to that receiver.
  */
 function isRedundantSend(
   { message, receiveEvent, from, to }: Delivery,
@@ -205,6 +209,7 @@ function dropEventsAfterElection(
   return kept;
 }
 
+/** Whether the event's node is in the winner's `term` after the event, or was a leader before it. */
 function isInNewTermOrAtLeader({ event }: OrderedEvent, term: number): boolean {
   return event.after.term === term || event.before.role === "leader";
 }

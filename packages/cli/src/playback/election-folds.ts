@@ -31,6 +31,10 @@ export function isOwnVotePersisted({ event }: OrderedEvent): boolean {
   );
 }
 
+/**
+ * Returns the rule for folding this event's step with similar steps, or undefined if the step must
+ * stay separate. The fact kind `turn` means that a node's state changed.
+ */
 export function electionFoldRule(orderedEvent: OrderedEvent): FoldRule | undefined {
   const { nodeId, fact } = orderedEvent.event;
   if (fact.kind === "turn" && fact.lostLeaderId !== undefined) {
@@ -87,6 +91,10 @@ function voteRefusalPhrases({ orderedEvent }: EventStep): (readonly [string, Ver
   ];
 }
 
+/**
+ * The rule for folding the steps in which one node sends the same message to several nodes.
+ * `clause` builds the sentence from the recipients' names. The recipients' reactions are appended.
+ */
 function broadcastFoldRule(to: string, clause: (names: string) => string): FoldRule {
   return {
     ...foldByClause(to, clause),

@@ -15,34 +15,31 @@ export interface EventStep {
   readonly orderedEvent: OrderedEvent;
   readonly step: Step;
   /**
-   * The rule for folding this step. Folding merges similar steps into one, such as the same action
-   * on several nodes. Absent if this always stays a separate step.
+   * How to merge ("fold") this step with similar steps, such as the same action on other nodes.
+   * Absent if the step is never merged.
    */
   readonly foldRule?: FoldRule | undefined;
   /**
-   * If set, this step is omitted when similar steps are folded. Its change to the node's state is
-   * then shown as part of the same node's previous step.
+   * If set, this step is left out when similar steps are merged. The step's change to the node's
+   * state is then shown as part of that node's previous step.
    */
   readonly isImplied?: boolean;
 }
 
 /**
- * How to fold several steps into one. Steps can be folded if their rules have the same `kind`,
- * which means that they differ only in their node.
+ * How to merge several steps into one. Steps can be merged if their rules have the same `kind`,
+ * which means that the steps differ only in their node.
  */
 export interface FoldRule {
   readonly kind: string;
   readonly nodeId: NodeId;
-  /**
-   * Builds the text that describes two or more folded steps together. It is called only on the rule
-   * of the last of those steps.
-   */
+  /** Builds the text for two or more merged steps. Only the last step's function is called. */
   readonly describeSteps: (eventSteps: readonly EventStep[]) => string;
 }
 
 /**
- * A rule that folds steps whose text is the same apart from the node's name. `clause` builds
- * that text for a list of names, such as "n2 and n3".
+ * A rule that merges steps whose text is the same apart from the node's name. `clause` builds that
+ * text for a list of names, such as "n2 and n3".
  */
 export function foldByClause(nodeId: NodeId, clause: (names: string) => string): FoldRule {
   return {
@@ -58,9 +55,10 @@ export function formatNodeNames(eventSteps: readonly EventStep[]): string {
 
 /**
  * Builds one step for each sentence that `describe` returns for an event. Events without a sentence
- * only update the node states that later steps show. An event of kind `turn` is a transition in an
- * election, such as becoming a candidate. Its `lostLeaderId` field names a leader whose process has
- * exited, which is then shown as down.
+ * only update the node states that later steps show.
+ *
+ * An election event (of kind `turn`) may report that a node has lost its connection to the leader.
+ * That leader is then shown as down, until it acts again or a message from it arrives.
  */
 export function buildSteps(
   orderedEvents: readonly OrderedEvent[],
@@ -97,7 +95,10 @@ export function buildSteps(
   return steps;
 }
 
-/** The members that the nodes knew of, and whoever else took part. */
+/**
+ * The ids of all members in the events' configurations, and of any other node that appears in an
+ * event. Sorted.
+ */
 export function involvedNodes(orderedEvents: readonly OrderedEvent[]): NodeId[] {
   const nodes = new Set<NodeId>();
   for (const configuration of new Set(orderedEvents.map(({ event }) => event.configuration))) {

@@ -61,7 +61,10 @@ export class EpisodeStore {
   readonly outages: Outages = new Outages();
   #elections: StoredElection[] = [];
   #writes: Episode[] = [];
-  /** Elections up to this term are final, and are not built again. */
+  /**
+   * Elections up to this term are old enough that their episodes are no longer rebuilt as traces
+   * arrive.
+   */
   #finalizedTerm = 0;
   /**
    * For each recent term, the network links that were reported as cut when its leader was first
@@ -92,7 +95,7 @@ export class EpisodeStore {
   /**
    * Builds and stores an episode for each new election in `traces`.
    * @param leaders - the successive leaders that the dashboard saw. They determine when each
-   * episode begins and is won.
+   * election began and when it was won.
    */
   addElections(traces: Traces, leaders: readonly LeaderPeriod[], nowMs: number): void {
     const elections = findElections(traces).filter(({ term }) => term > this.#finalizedTerm);
@@ -109,8 +112,8 @@ export class EpisodeStore {
       const episode = electionEpisode(traces, election, cuts);
       if (episode === null) continue;
       const atMs = electionStartMs(election, leaders, Math.min(episode.atMs, nowMs));
-      // The election cannot have been won later than when the dashboard first saw the new leader,
-      // so cap the traced time at that.
+      // The election was won before the dashboard first saw the new leader. If the traces give a
+      // later time, use the dashboard's time.
       const leaderSeenAtMs = leaders.find(({ term }) => term === election.term)?.atMs ?? nowMs;
       const wonAtMs = Math.max(atMs, Math.min(episode.atMs, leaderSeenAtMs));
       const winFields = election.winner === null ? {} : { wonAtMs };
@@ -144,8 +147,8 @@ export class EpisodeStore {
   }
 
   /**
-   * The latest election that either produced `term` or began by `atMs`. Null if that election is
-   * older than `term`.
+   * The episode of the latest election that was for `term`, or that began at or before `atMs`. Null
+   * if there is no such election, or if its term is lower than `term`.
    */
   electionAt(atMs: number, term: number): Episode | null {
     const found = this.#elections.findLast(
@@ -256,9 +259,10 @@ export class Outages {
       const isLostLeader = episode.steps.some(
         ({ presumedDeadLeaders }) => presumedDeadLeaders?.includes(id) === true,
       );
-      // A node counts as taking part only if it sent a message and its trace is available. A
-      // message alone is not enough. For example, a leader that shuts down still sends a few
-      // messages, but loses its trace on exit. That leader is shown as unavailable.
+      // A node that took part in the episode is normally not shown as unavailable. Taking part
+      // requires both a message from the node and a trace of its state. For example, a leader that
+      // shuts down still sends a few messages, but loses its trace on exit, so it is shown as
+      // unavailable.
       const tookPart =
         episode.steps.some(({ message }) => message?.from === id) &&
         episode.steps.some(({ states }) => states.has(id));

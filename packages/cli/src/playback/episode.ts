@@ -12,7 +12,10 @@ export interface EpisodeSource {
   find(kind: Episode["kind"], atMs: number): Promise<Episode | string>;
 }
 
-/** An election or a write, from the nodes' traces, in causal order. */
+/**
+ * An election or a write, as steps in causal order. The steps are built from the nodes' traces,
+ * which record what each node did.
+ */
 export interface Episode {
   readonly kind: "election" | "write";
   readonly title: string;
@@ -25,7 +28,7 @@ export interface Episode {
   /** Never empty. */
   readonly steps: readonly Step[];
   /**
-   * A shorter version of `steps`. A broadcast or a round of pre-votes is merged into one "folded"
+   * A shorter version of `steps`, in which each broadcast or round of pre-votes is merged into one
    * step. Messages to dead nodes are omitted.
    */
   readonly foldedSteps?: readonly Step[];
@@ -44,7 +47,10 @@ export interface Episode {
  * never sent a status.
  */
 export interface Unavailability {
-  /** `killed`: a command or a dashboard on this machine has recorded that it sent SIGKILL. */
+  /**
+   * The condition is `killed` only if a CLI command or a dashboard on this machine recorded that it
+   * sent SIGKILL to the node.
+   */
   readonly condition: "killed" | "down" | "paused" | "no reply" | "unreachable";
   readonly term: number | null;
   readonly lastIndex: number | null;
@@ -58,14 +64,20 @@ export interface TraceGapNote {
 }
 
 export interface Step {
-  /** One plain sentence. */
+  /** A one-sentence description of the step, for the user. */
   readonly sentence: string;
   /** The node whose trace shows the step. */
   readonly nodeId: NodeId;
-  /** The time since the first step, as far as the traces tell. It never decreases. */
+  /**
+   * The time since the first step, estimated from the traces. Null if unknown. A later step never
+   * has a smaller offset.
+   */
   readonly offsetMs: number | null;
   readonly message: StepMessage | null;
-  /** All messages of a folded step, of which `message` is the first. */
+  /**
+   * If this step merges several steps (see `Episode.foldedSteps`), the messages of all those steps.
+   * `message` is the first of them.
+   */
   readonly messages?: readonly StepMessage[];
   /** The nodes' states after the step. A node without a trace is absent. */
   readonly states: ReadonlyMap<NodeId, NodeSnapshot>;
@@ -83,6 +95,7 @@ export interface StepMessage {
   readonly from: NodeId | null;
   readonly to: NodeId | null;
   readonly label: string;
+  /** Whether the message is a request, a positive reply or a negative reply, or never arrived. */
   readonly verdict: "request" | "granted" | "refused" | "lost";
 }
 

@@ -1,6 +1,7 @@
 /*
- * A recorded election or write is played back one step at a time. Folding merges similar steps,
- * such as the messages of a broadcast, into one.
+ * An episode is a recorded election or write. It is played back one step at a time, and each step
+ * describes one event from a node's trace (the node's record of Raft events). Folding shortens the
+ * playback by merging similar steps, such as the messages of a broadcast, into one step.
  */
 import { isDeepStrictEqual } from "node:util";
 import type { NodeId } from "@quorate/wire";
@@ -10,8 +11,9 @@ import type { EventStep } from "./episode-steps.ts";
 import type { TraceCoverage } from "./trace-gaps.ts";
 
 /**
- * Returns the default view of a recorded `episode`, such as an election, with its steps folded. The
- * notes about incomplete traces (`gaps`) are left out for nodes that were down.
+ * Returns `episode` with its steps folded, which is how playback shows it by default.
+ * `episode.gaps` warns of missing parts of the nodes' traces. The result omits those warnings for
+ * nodes that were down.
  */
 export function foldEpisode(episode: Episode): Episode {
   const { foldedSteps: steps = [], unavailableNodes } = episode;
@@ -25,8 +27,8 @@ export function foldEpisode(episode: Episode): Episode {
 
 /**
  * Leaves out the steps that send a message to a node that is down. Also leaves out a request whose
- * receiver shows no sign of life: the receiver's trace does not cover that moment, and it sends no
- * message later.
+ * receiver was probably down: the receiver's trace does not cover the time of the request, and the
+ * receiver sends no message later.
  */
 export function dropUnansweredSends(
   eventSteps: readonly EventStep[],
@@ -42,6 +44,7 @@ export function dropUnansweredSends(
   });
 }
 
+/** Similar steps that will be folded into one step. */
 interface Group {
   readonly steps: [EventStep, ...EventStep[]];
   /** The steps of the group that change their nodes' states. */
@@ -74,9 +77,12 @@ export function foldSteps(
 }
 
 /**
- * Puts each step into the latest group of the same kind. A step starts a new group instead if
- * joining would show it before its cause, or reorder its node's state changes. So every node goes
- * through its real states, in their real order.
+ * Puts each step into the latest group of similar steps (those with the same `foldRule.kind`). A
+ * step starts a new group instead if joining would show the step before its cause, or reorder its
+ * node's state changes. So every node goes through its real states, in their real order.
+ *
+ * A step marked `isImplied` is not shown. Its state change is added to the last group that involves
+ * the same node.
  */
 function groupSteps(
   orderedEvents: readonly OrderedEvent[],
@@ -92,6 +98,10 @@ function groupSteps(
     NodeId,
     { lastActiveGroup: number; lastChangeGroup: number; state: unknown }
   >();
+  /**
+   * For each event, the index of the last group that involved the event's node before the event. If
+   * the event sends a message, the message's arrival must not go into an earlier group.
+   */
   const senderGroupByEvent = new Map<OrderedEvent | null, number>();
   for (const ordered of orderedEvents) {
     const { nodeId, fact, after, before } = ordered.event;

@@ -18,8 +18,8 @@ export interface Delivery {
 }
 
 /**
- * Pairs a traced send or receive event with its `matchingEvent`, the matching event on the other
- * node. Returns null if the event is not a message.
+ * Combines a send or receive event with the other node's event for the same message, if a trace has
+ * that event. Returns null if the event is not about a message.
  */
 export function toDelivery({ event, matchingEvent }: OrderedEvent): Delivery | null {
   if (!isMessageEvent(event)) return null;

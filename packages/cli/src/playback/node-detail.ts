@@ -2,13 +2,16 @@ import type { RaftCore } from "@quorate/node/playback";
 import type { Configuration, EntryId, LogEntry, NodeId } from "@quorate/wire";
 import { decodeConfiguration } from "@quorate/wire";
 
-/** How many of the latest entries the live view may draw. */
+/** The maximum number of log entries per node that the dashboard's live view draws. */
 export const ENTRIES_SHOWN = 60;
 
 export interface LoggedEntry extends EntryId {
-  /** The node in whose log it is. */
+  /** The node whose log holds this entry. */
   readonly nodeId: NodeId;
-  /** `joint` is C_old,new, `new` is the C_new after it, and `members` is any other configuration. */
+  /**
+   * The last three kinds are configuration entries. `joint` starts joint consensus (C_old,new in
+   * Raft §6), `new` ends it (C_new), and `members` is any other configuration entry.
+   */
   readonly kind: "command" | "noop" | "members" | "joint" | "new";
 }
 
@@ -39,7 +42,10 @@ export interface NodeDetail extends LogTail {
   readonly configurationIndex: number;
   /** The replication progress of each peer. Empty unless the node is the leader. */
   readonly peers: ReturnType<RaftCore["view"]>["peers"];
-  /** Null unless a read from a client or a follower is waiting for a confirmation round. */
+  /**
+   * The heartbeat round that reads from clients or followers are waiting for. Null if no such read
+   * is waiting.
+   */
   readonly readRound: ReadRound | null;
 }
 
@@ -76,6 +82,11 @@ export function captureDetail(
   };
 }
 
+/**
+ * Returns the heartbeat round that reads from clients or followers are waiting for, or null. The
+ * data comes from `core.image()`, a serializable copy of the Raft core's state. In that copy,
+ * `plain` holds the fields that need no conversion for JSON.
+ */
 function pendingReadRound(core: RaftCore, clientReadIds: ReadonlySet<number>): ReadRound | null {
   const { roundInFlight = null, waitingReads = [], progress = [] } = core.image().leader ?? {};
   if (roundInFlight === null) return null;

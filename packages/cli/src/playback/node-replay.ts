@@ -24,10 +24,10 @@ export interface Decisions {
 }
 
 /**
- * The kinds of effects that must be the same in the replay and in the trace. An effect is an output
- * of the Raft core; for example, `dice` records a random number that the core drew. Each kind
- * listed is either shown in playback, or proves that the replayed core decided as the real node
- * did.
+ * An effect is an output of the Raft core. These kinds of effects must be the same in the replay
+ * and in the trace: a random number drawn (`dice`), a message sent, data stored, entries applied,
+ * and a change of role or term (`state`). Each kind is either shown to the user, or proves that the
+ * replayed core decided as the real node did.
  */
 const COMPARED_EFFECTS: ReadonlySet<unknown> = new Set(["dice", "send", "store", "apply", "state"]);
 
@@ -50,7 +50,7 @@ export class NodeReplay {
   readonly electionTicks: number;
   state: NodeSnapshot;
   configuration: Configuration;
-  /** The last state that the recorded effects confirm. */
+  /** The state when the replay was last known to match the trace. */
   #confirmedState: NodeSnapshot;
   #replay: CoreReplay | null;
   #currentInput: { readonly row: Row; readonly message: RaftMessage | null } = {
@@ -96,7 +96,7 @@ export class NodeReplay {
     });
   }
 
-  /** Null once the core has diverged. */
+  /** The Raft core on which the trace is replayed. Null once the replay has diverged from the trace. */
   get core(): RaftCore | null {
     return this.#replay?.core ?? null;
   }

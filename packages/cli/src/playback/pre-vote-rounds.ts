@@ -5,8 +5,9 @@ import { joinByPhrase, toDelivery, type VerbPhrase, describeRefusal } from "./me
 import { isTransition } from "./trace-event.ts";
 
 /**
- * One node's pre-vote requests and their replies. Playback narrates a trace as steps of one
- * sentence each, and a whole round becomes one step.
+ * One node's pre-vote requests and their replies. Playback explains recorded Raft events to the
+ * user step by step, with a sentence for each step. This file merges all the steps of a pre-vote
+ * round into one.
  */
 interface PreVoteRound {
   /** The sentence that introduces the round. */
@@ -18,7 +19,7 @@ interface PreVoteRound {
   readonly requests: Map<NodeId, EventStep>;
   /** Each node's reply, worded for the summary, such as "would vote for it". */
   readonly replies: Map<NodeId, VerbPhrase>;
-  /** The step that decided the round, or its latest one. */
+  /** The step that decided the round's outcome. If the round is undecided, its latest step. */
   lastStep: EventStep;
 }
 
@@ -59,8 +60,8 @@ export function withFoldedPreVotes(
     } else if (delivery?.message.type === "PreVote") {
       const { from, to, message } = delivery;
       let round = roundByEvent.get(orderedEvent.matchingEvent) ?? roundByCandidate.get(from);
-      // If the sender's trace is missing, no event marks the start of its round. So a request with
-      // a different term starts a new round.
+      // If the sender's events were not recorded, no event marks the start of its round. So a
+      // request with a different term starts a new round.
       if (round?.term !== message.term) {
         round = startRound(from, `${from} asks for pre-votes in term ${message.term}.`, eventStep);
       }
@@ -73,8 +74,8 @@ export function withFoldedPreVotes(
 }
 
 /**
- * Merges a pre-vote reply, or the end of a campaign, into its round. Returns false if `eventStep`
- * must still be shown as a separate step.
+ * Adds `eventStep` to its round if the step is a pre-vote reply, or shows the pre-candidate
+ * becoming a follower again. Returns false if `eventStep` must still be shown as a separate step.
  */
 function addToRound(
   roundByCandidate: ReadonlyMap<NodeId, PreVoteRound>,

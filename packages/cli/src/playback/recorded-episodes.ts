@@ -15,8 +15,9 @@ const WRITE_SCAN_INTERVAL_MS = 250;
 const ELECTION_SCAN_DELAY_MS = 2000;
 
 /**
- * Collects episodes while a recording is read. An episode is an election or a write, as a list of
- * steps to replay. Pass this object to `readRecording`.
+ * Finds the elections and writes in a recorded dashboard session, so that they can be replayed.
+ * Each election or write becomes an episode: a list of steps built from the nodes' Raft traces.
+ * Pass this object to `readRecording`, which feeds it the lines of the recording.
  */
 export class RecordedEpisodes implements EpisodeSource {
   readonly #traces = new ClusterTraces();

@@ -9,8 +9,8 @@ import { type MessageFact, isMessageEvent, type Message, type TraceEvent } from 
  */
 const ELECTION_EVENTS_MAX = 1000;
 /**
- * The number of events about client writes that are kept per node. Replaying a write needs its
- * events from all nodes, but their traces are read at different times. The limit is high enough
+ * The number of events about client writes that are kept per node. Showing a write needs its events
+ * from all nodes, but each node's events are fetched at a different time. The limit is high enough
  * that a recent write is still kept for every node, even on a busy cluster.
  */
 export const WRITE_EVENTS_MAX = 4000;
@@ -21,26 +21,31 @@ export const WRITE_EVENTS_MAX = 4000;
 const RETAINED_PROBES_MAX = 3;
 
 /**
- * Keeps those of a node's trace events that are needed to replay an election or a write. The oldest
- * are evicted.
+ * Keeps the events of one node that are needed to show the user a recent election or write. The
+ * oldest events are evicted.
+ *
+ * The events come from the node's trace, a recording of the inputs and outputs of its Raft core.
+ * The CLI replays the inputs on a local Raft core to see what the node did. If the local core's
+ * outputs differ from the recorded ones, the replay has diverged.
  */
 export class RetainedEvents {
   electionEvents: TraceEvent[] = [];
   writeEvents: TraceEvent[] = [];
   /**
-   * Only the first few messages between a new leader and each peer are retained. This records which
-   * ones have been retained in `#term`; see `#tryRetain`.
+   * Only the first few messages between a new leader and each peer are retained. For each category
+   * of message, this holds the keys of the messages retained in `#term`; see `#tryRetain`.
    */
   readonly #retainedVariantsByCategory = new Map<string, Set<number>>();
   /** The highest commit or match index exchanged with each peer in `#term`. */
   readonly #highestIndexByPeer = new Map<NodeId, number>();
   #term = 0;
+  /** A term whose election was already over when the trace started or resumed. */
   #finishedElectionTerm = 0;
+  /** A term whose first entry the node had already stored when the trace started or resumed. */
   #firstEntryStoredTerm = 0;
   /**
-   * The number of unconfirmed events at the end of `electionEvents`. Events are derived by
-   * replaying the node's trace on a Raft core. They are unconfirmed until that core's outputs have
-   * been compared with the outputs in the trace.
+   * The number of events at the end of `electionEvents` that are unconfirmed: the replay that
+   * produced them has not been checked for divergence yet.
    */
   #unconfirmedCount = 0;
 
@@ -53,9 +58,10 @@ export class RetainedEvents {
   }
 
   /**
-   * Call after comparing the replay's outputs with the trace. Pass null if they matched, and the
-   * unconfirmed events are kept. If they diverged, pass the node's state. The unconfirmed events
-   * are then dropped, except for sent and received messages, which are given that state.
+   * Call after comparing the replay's outputs with the trace. If they matched, pass null, which
+   * confirms the unconfirmed events. If they diverged, pass the node's state. The unconfirmed
+   * events are then dropped, except for sent and received messages. The `before` and `after` states
+   * of those are replaced with `stateIfDiverged`.
    */
   confirmOrRevert(stateIfDiverged: NodeSnapshot | null): void {
     if (stateIfDiverged !== null && this.#unconfirmedCount > 0) {
@@ -96,7 +102,10 @@ export class RetainedEvents {
     if (lastAttemptEvent !== undefined) lastAttemptEvent.leaderSurvived = true;
   }
 
-  /** The term of the election that a message belongs to; null if it is routine. */
+  /**
+   * The term of the election that a message belongs to, or null if the message is not part of an
+   * election. A new leader's first messages to and from each peer count as part of its election.
+   */
   electionTermFor({ kind, peer, message }: MessageFact, node: NodeReplay): number | null {
     // Use the message's term if it is higher, because `node.state.term` can lag. If the replayed
     // core has diverged from the trace, `node.state` is read from the trace instead. The trace
@@ -156,8 +165,9 @@ export class RetainedEvents {
   }
 
   /**
-   * Whether this is one of a new leader's first messages on the link. The same rule is applied to
-   * the sender's trace and to the receiver's, so that both ends of a message are retained.
+   * Whether this is one of the first messages between a new leader and a follower. The same rule is
+   * applied to the sender's trace and to the receiver's, so that both the sending and the receipt
+   * of a message are retained.
    */
   #isFirstExchange(link: string, message: Message, node: NodeReplay): boolean {
     if (message.type === "AppendEntries") {
@@ -184,9 +194,10 @@ export class RetainedEvents {
   }
 
   /**
-   * Whether to retain a message. `category` names one sort of message on one link. At most `max` such
-   * messages are retained per term. Each must have a different `variant`, such as its
-   * `prevLogIndex`.
+   * Decides whether to retain a message, and remembers the message if so. `category` groups similar
+   * messages, such as the rejections received from one peer. At most `max` messages of a category
+   * are retained per term. `variant` tells those messages apart, for example by their
+   * `prevLogIndex`. A duplicate is not retained.
    */
   #tryRetain(category: string, variant: number, max: number): boolean {
     const variants = this.#retainedVariantsByCategory.get(category) ?? new Set();

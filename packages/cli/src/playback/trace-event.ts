@@ -12,6 +12,7 @@ export interface AppendEntriesSummary extends Omit<AppendEntries, "entries"> {
 
 export type Message = Exclude<RaftMessage, AppendEntries> | AppendEntriesSummary;
 
+/** A Raft message that the node sent or received. */
 export interface MessageFact {
   readonly kind: "send" | "receive";
   readonly peer: NodeId;
@@ -26,8 +27,8 @@ export interface MessageFact {
 }
 
 /**
- * A change of role, or another transition in an election. `transitionKind` says which transition it
- * is, and `sentence` describes it to the user.
+ * A change of role, or another transition in an election. Its `kind` is `turn`, as in "turning
+ * point". `transitionKind` says which transition it is, and `sentence` describes it to the user.
  */
 export interface TransitionFact {
   readonly kind: "turn";
@@ -66,7 +67,7 @@ export type Fact =
       readonly storedIndexByVoter: readonly (readonly [NodeId, number])[];
     };
 
-/** Something that one node's trace shows. */
+/** One event in a node's trace, which is the recorded log of its Raft core's inputs and outputs. */
 export interface TraceEvent<F extends Fact = Fact> {
   readonly nodeId: NodeId;
   /** On that node's wall clock. */
@@ -96,17 +97,17 @@ export interface TraceEvent<F extends Fact = Fact> {
   leaderSurvived?: true;
 }
 
-/** An unbroken part of a trace. */
+/** A period that a node's trace covers without gaps. */
 export interface TraceSpan {
   readonly fromTerm: number;
-  /** Whether the node ran in a slow cluster, which delays every message. */
+  /** Whether the cluster ran in slow motion, with every message delayed on purpose. */
   readonly isSlowCluster: boolean;
   fromMs: number | null;
   toTerm: number;
   toMs: number;
 }
 
-/** What is retained of one node's trace. Events are in the order in which they happened. */
+/** The events that are kept from one node's trace, in the order in which they happened. */
 export interface NodeRecord {
   readonly nodeId: NodeId;
   readonly electionEvents: readonly TraceEvent[];
@@ -132,7 +133,7 @@ export interface NodeRecord {
 /** The traces of a cluster. */
 export interface Traces {
   readonly records: readonly NodeRecord[];
-  /** Why a node's trace could not be read, as a clause. */
+  /** For each node whose trace could not be read, the reason, worded to fit inside a sentence. */
   readonly problems: ReadonlyMap<NodeId, string>;
 }
 

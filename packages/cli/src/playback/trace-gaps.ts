@@ -5,8 +5,9 @@ import { WRITE_EVENTS_MAX } from "./retained-events.ts";
 import type { NodeRecord, TraceSpan, Traces } from "./trace-event.ts";
 
 /**
- * An episode is the election or the write that is being replayed. A node's trace still counts as
- * covering the episode if it misses this much at either end.
+ * The dashboard replays an election or a write, called an episode, from the nodes' traces: their
+ * recordings of Raft events. A trace still counts as covering the episode if it starts this much
+ * too late, or ends this much too early.
  */
 const COVERAGE_TOLERANCE_MS = 15;
 
@@ -89,9 +90,10 @@ export class TraceCoverage {
   }
 
   /**
-   * Whether the trace of `id` covers the episode when clock skew is estimated from the times at
-   * which the traces were read. This is a fallback for {@link covers}, which estimates skew from
-   * message times. That estimate can be far off if messages went in only one direction.
+   * Like {@link covers} for the whole episode, but with another estimate of clock skew:
+   * `rawSkewMs`, which was measured when the CLI fetched each node's trace. {@link covers}
+   * estimates skew from the times of messages, which can be far off if messages went in only one
+   * direction.
    */
   #coversWithReadTimeSkew(id: NodeId): boolean {
     const skewByNode = new Map(
@@ -122,6 +124,7 @@ export class TraceCoverage {
       : `is missing for ${episode}: the node was not running, or has overwritten that part`;
   }
 
+  /** The periods that the node's trace covers without a gap. */
   #spansOf(id: NodeId): readonly TraceSpan[] {
     return this.#traces.records.find(({ nodeId }) => nodeId === id)?.spans ?? [];
   }

@@ -3,7 +3,11 @@ import type { NodeId, RaftMessage, Role } from "@quorate/wire";
 import { decodeBody, encodeFrame, FRAME_PREFIX_BYTES, isIdentifier } from "@quorate/wire";
 import { messageOf, type Row } from "@quorate/wire/trace";
 
-/** A `trace` line of a recording. The file is untrusted, so each value is validated on use. */
+/**
+ * One part of a node's trace of Raft events, stored as a `trace` line in a recording file. Each of
+ * the `rows` is one event, encoded as an array. `checkpoint` is the node's Raft state before those
+ * events. The file is untrusted, so each value is validated on use.
+ */
 export interface TraceLine {
   readonly version: unknown;
   readonly nodeId: NodeId;
@@ -41,9 +45,12 @@ export function parseRole(value: unknown): Role {
 }
 
 /**
- * Validates those values of a checkpoint that may be displayed. The Raft core loads a checkpoint
- * without any checks. `image` is the core's state without its log, and `image.plain` holds the
- * fields that are stored as plain JSON.
+ * Validates the node ids and terms in a checkpoint, which may be displayed, and the length of its
+ * log. This is needed because the Raft core loads a checkpoint without any checks.
+ *
+ * `terms` has the terms of the log entries, run-length encoded. `image` is the rest of the Raft
+ * state: `image.plain` has the fields that are stored as plain JSON, and `image.beforeFirst`
+ * identifies the entry just before the start of the log.
  */
 export function validateCheckpoint({ terms, image }: SavedCheckpoint): void {
   const { votedFor, leaderId } = image.plain;
@@ -66,8 +73,9 @@ export function validateCheckpoint({ terms, image }: SavedCheckpoint): void {
  */
 export function parseAndValidateMessage(row: Row): RaftMessage {
   const message = messageOf(row);
-  // AppendEntries and their replies make up almost all of a busy trace. For speed, they are checked
-  // by hand instead of being encoded and decoded.
+  // Other messages are validated by encoding and decoding them. That is too slow for AppendEntries
+  // and their replies, which make up almost all of a busy node's trace. So their fields are checked
+  // directly.
   if (message.type === "AppendEntries") {
     const { term, prevLogIndex, prevLogTerm, leaderCommit } = message;
     for (const value of [term, prevLogIndex, prevLogTerm, leaderCommit]) parseUint(value);

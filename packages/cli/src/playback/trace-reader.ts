@@ -32,7 +32,12 @@ const DEFAULT_TICK_MS = 10;
 
 /**
  * Replays a gapless part of a node's trace, and turns it into events for playback. The trace is a
- * list of rows: each input to the Raft core is followed by its effects, such as sent messages.
+ * list of rows, and each row is an array of values, called cells. Each input to the Raft core has a
+ * row, followed by rows for its effects, such as sent messages.
+ *
+ * An event holds what happened (its `fact`), and the node's state before and after.
+ * `#retainedEvents` keeps only the events needed to play back elections and writes.
+ * `#detailedEvents`, if set, gets all events, for the dashboard's live animation.
  */
 export class TraceReader {
   readonly span: TraceSpan;
@@ -42,12 +47,14 @@ export class TraceReader {
   readonly #clock = new TraceClock();
   readonly #downPeers = new Set<NodeId>();
   /**
-   * Why each vote was refused (`clause`), kept until the trace shows the reply being sent. `key`
-   * identifies that reply by its recipient, type and term.
+   * Vote requests that the node has refused, kept until the trace shows the reply being sent. `key`
+   * identifies the reply by its recipient, type and term. `clause` is the reason for the refusal,
+   * as text for the user.
    */
   #pendingVoteRefusals: { readonly key: string; readonly clause: string }[] = [];
   /** Messages that are sent only once the disk write that they depend on is durable. */
   #deferredSends: (DeferredEnvelope & { readonly fact: MessageFact })[] = [];
+  /** The sequence number of the latest disk write that is durable. */
   #durableSequence: number;
   #stateBeforeEvent: NodeSnapshot;
   /**
@@ -108,6 +115,10 @@ export class TraceReader {
     this.span.toMs = this.#clock.nowMs ?? 0;
   }
 
+  /**
+   * Sets the clock from a `time` row. If the row has extra cells, it also records that a snapshot
+   * chunk was sent: `to` is the recipient, and `chunk` is the message.
+   */
   #readTime([, atMs, to, ...chunk]: Row, isBeforeTick: boolean): void {
     this.#clock.set(parseTimestamp(atMs), isBeforeTick && to === undefined);
     if (to !== undefined) this.#onSend(["send", to, 0, ...chunk]);
@@ -297,10 +308,7 @@ export class TraceReader {
     this.#addTransition({ transitionKind: "committed", term, sentence });
   }
 
-  /**
-   * Records an event for the live view only. It is not added to `#retainedEvents`, which keeps just
-   * what is needed to replay elections and writes.
-   */
+  /** Adds an event to `#detailedEvents` only. */
   #addDetailEvent(fact: Fact, after = this.#node.state): void {
     if (this.#detailedEvents !== null) this.#createEvent(fact, after.term, after);
   }
@@ -311,8 +319,9 @@ export class TraceReader {
   }
 
   /**
-   * Records a transition in an election. `transitionKind` is its kind, such as `candidate` or
-   * `won`. `lostLeaderId` names a leader whose process has exited.
+   * Records a step in an election, such as becoming a candidate or winning. Such events have the
+   * kind `turn`. `sentence` describes the step to the user. `lostLeaderId` names a leader whose
+   * process has exited.
    */
   #addTransition(
     { transitionKind, term, sentence, lostLeaderId }: TermTransition,
@@ -334,7 +343,10 @@ export class TraceReader {
   }
 }
 
-/** The time of a trace's current row: its last `time` row, advanced by the ticks since. */
+/**
+ * Estimates the time of the current trace row: the timestamp of the last `time` row, plus the
+ * duration of the ticks since that row.
+ */
 class TraceClock {
   /** Null until the first `time` row. */
   nowMs: number | null = null;
@@ -346,8 +358,8 @@ class TraceClock {
     this.nowMs = atMs;
     if (!isBeforeTick) return;
     if (this.#baseTimeMs !== null && this.#ticksSinceBase >= 10) {
-      // Limit how fast the estimate grows: a pause of the process stretches one interval, although
-      // the tick length has not changed.
+      // Limit how fast `tickMs` can grow. If the process was paused, the ticks in this measurement
+      // look longer than they really are.
       const measured = (atMs - this.#baseTimeMs) / this.#ticksSinceBase;
       if (measured > 0) this.tickMs = Math.min(measured, 1.25 * this.tickMs);
     }

@@ -16,9 +16,10 @@ import { TraceCoverage } from "./trace-gaps.ts";
 import { carriesEntry, eventsForWrite, type Write } from "./write-events.ts";
 
 /**
- * Builds the steps that replay one write, from its proposal until it is applied. Such a list of
- * steps is called an episode. The result's `atMs` is a time from the nodes' traces, not from this
- * process's clock.
+ * Builds the playback steps that show one write, from its proposal until it is applied. Such a list
+ * of steps is called an episode. `foldedSteps` is a shorter version of the list, in which similar
+ * steps are merged ("folded") into one. The result's `atMs` is a time from the nodes' traces, not
+ * from this process's clock.
  */
 export function buildWriteEpisode(traces: Traces, write: Write): Episode {
   const { order, shifts } = causalOrder(eventsForWrite(traces.records, write), traces.records);

@@ -4,9 +4,9 @@ import type { MessageFact, Message, NodeRecord, TraceEvent } from "./trace-event
 import { isMessageEvent, messageKey } from "./trace-event.ts";
 
 /**
- * When a write is picked for replay, the candidates are the latest write and those up to this long
- * before it. The latest write may be in only one node's trace, because the traces are read at
- * slightly different times.
+ * The dashboard replays a recent write from the nodes' traces, which are their recorded Raft
+ * events. The traces are fetched at slightly different times, so the latest write may be in only
+ * one of them. Writes up to this much older than the latest are therefore candidates too.
  */
 const CANDIDATE_WINDOW_MS = 500;
 
@@ -24,14 +24,16 @@ export interface Write {
 }
 
 /**
- * Picks a recent write for the dashboard to replay. It prefers the write that is covered by the
- * most nodes' traces, and the later write in a tie. A trace covers a write if it shows the entry
- * both arriving and being applied.
+ * Picks a recent write for the dashboard to replay. `records` holds one trace per node.
+ *
+ * The candidates come mainly from one trace: the leader's if possible, and otherwise the trace with
+ * the highest log index. The best candidate is the one that the most traces show both arriving and
+ * being applied. In a tie, the later write wins.
  */
 export function pickRecentWrite(records: readonly NodeRecord[], untilMs: number): Write | null {
-  // A leader's trace may flag each proposal as a client write or an internal command. Followers'
-  // traces cannot tell these apart. So in a term with such flags, take candidates only from the
-  // leader's proposals.
+  // Avoid replaying the cluster's internal commands. Only a leader's `propose` events can tell
+  // those from client writes, through `isClientWrite`. So for a term in which that flag was
+  // recorded, ignore the followers' events.
   const termsWithClientFlags = new Set(
     records
       .flatMap(({ writeEvents }) => writeEvents.filter(hasClientWriteFlag))
@@ -61,8 +63,8 @@ export function pickRecentWrite(records: readonly NodeRecord[], untilMs: number)
     coveredRanges.filter(
       ([startExclusive, endInclusive]) => startExclusive < index && index <= endInclusive,
     ).length;
-  // The leader's trace may end before its last writes, so also consider later writes in the other
-  // traces.
+  // The leader may have accepted more writes after its trace was fetched, so also consider later
+  // writes in the other traces.
   const laterWrites = otherNodesWrites
     .flatMap((writes) => writes.at(-1) ?? [])
     .filter((write) => write.index > lastPreferredWrite.index);
@@ -122,8 +124,8 @@ export function eventsForWrite(
   records: readonly NodeRecord[],
   { index, term, leaderId }: Write,
 ): EventsByNode {
-  // Filter first, for speed. This function runs four times for each second of recorded time, and
-  // nearly all events happened before the entry existed.
+  // Nearly all events happened before the entry existed, so drop those first. Speed matters,
+  // because this function is called four times for each second of a recording.
   const relevantEvents = new Map(
     records.map(({ nodeId, writeEvents }) => [
       nodeId,

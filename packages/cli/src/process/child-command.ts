@@ -30,8 +30,8 @@ export interface ChildOptions {
   /** Runs the child in its own process group, so that a signal also reaches its descendants. */
   readonly isDetached: boolean;
   /**
-   * One variable of `environment`, as `NAME=value`, that is unique to this command. Its descendants
-   * inherit the variable, and can be found by it.
+   * An entry of `environment`, written as `NAME=value`, that is unique to this command. The
+   * command's descendants inherit the variable, so they can be recognized by their environment.
    */
   readonly identifyingVariable?: string;
 }

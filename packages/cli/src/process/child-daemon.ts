@@ -1,4 +1,4 @@
-/* This file may import only Node.js built-ins, because the test kit uses it too. */
+/* This file may import only Node.js built-ins, because the test helpers use it too. */
 import { type ChildProcess, spawn, type SpawnOptions } from "node:child_process";
 
 /** How a daemon's process ended: its exit code, or the signal that ended it. */
@@ -45,8 +45,9 @@ export class ChildDaemon {
   }
 
   /**
-   * Starts the process, without waiting for it to be ready. If the process exits before
-   * {@link expectNoExit} is called, `onExit` reports the exit as expected.
+   * Starts the process, without waiting for it to be ready. At first, an exit is reported to
+   * `onExit` with `isExpected` true. Call {@link expectNoExit} once the process is supposed to keep
+   * running.
    */
   spawn(
     command: readonly string[],

@@ -32,7 +32,8 @@ function observeLinux(pid: number): ProcessObservation | null {
   // Another thread may still be in fsync, and until it exits the process keeps its ports and locks.
   const hasExited = (state === "Z" || state === "X") && Number(fields[17]) <= 1;
   if (startTicks === undefined || hasExited) return null;
-  // Ticks count from boot, so include the boot id to distinguish processes across reboots.
+  // The start time is in clock ticks since boot, so the same value can recur after a reboot. Prefix
+  // it with the boot id, which Linux generates randomly at each boot.
   const bootId = readOrNull("/proc/sys/kernel/random/boot_id")?.trim() ?? "";
   return { startTime: `${bootId}/${startTicks}`, paused: state === "T" || state === "t" };
 }
@@ -72,10 +73,12 @@ export function observeProcess(pid: number, inUtc = true): ProcessObservation | 
 }
 
 /**
- * An id for the scope in which pids are unique: the boot id plus the pid namespace. The boot id is
- * taken from `startTime`, which begins with it on Linux. A host name is not enough, because two
- * machines can have the same name. Nor is the boot id alone, because all containers on a machine
- * have the same boot id.
+ * Identifies this process's pid namespace across machines. Pids can be compared only between
+ * processes for which this id is equal.
+ *
+ * The id combines the Linux boot id, which is the first part of `startTime`, with the namespace's
+ * local name. A host name would not do, because two machines can have the same name. Nor would the
+ * boot id alone, because all containers on a machine share it.
  */
 export function pidNamespaceId(startTime: string): string {
   try {

@@ -6,8 +6,9 @@ import type { ClusterState } from "../dash-state/cluster-state.ts";
 import type { NodeLink } from "../dash-state/node-link.ts";
 
 /**
- * The kinds of fault that a timeline shows. `link`, `disk` and `gate` are injected faults. A gate
- * intercepts selected messages at a node.
+ * The kinds of fault that a recording's timeline shows. The last three are injected on purpose:
+ * `link` degrades a network link, `disk` degrades a disk, and `gate` intercepts selected messages
+ * at a node.
  */
 export const FAULT_KINDS = ["down", "no reply", "partition", "link", "disk", "gate"] as const;
 export type FaultKind = (typeof FAULT_KINDS)[number];
@@ -27,7 +28,10 @@ type Fault = Pick<FaultSpan, "label" | "tooltip"> & {
   readonly sinceMs?: number;
 };
 
-/** The nodes that are down or not replying, by address, each with the time at which that began. */
+/**
+ * The nodes that are down or not replying, keyed by address, with the time at which each outage
+ * began.
+ */
 type Absences = Map<string, { readonly kind: FaultKind; readonly sinceMs: number }>;
 
 /**
@@ -58,8 +62,9 @@ export class FaultSpans {
   }
 
   /**
-   * Updates the node's entry in `#absences`. A node that was down counts as down until it replies.
-   * Accepting a connection is not enough, because a node does that while it is still starting.
+   * Updates the node's entry in `#absences`. A node that was down counts as down until it replies,
+   * even if only to reject this client (`turnedAway`). Accepting a connection is not enough,
+   * because a node does that while it is still starting.
    */
   #trackAbsence({ address, linkState, lostAtMs }: NodeLink, atMs: number): void {
     const previousAbsence = this.#absences.get(address);
@@ -76,7 +81,10 @@ export class FaultSpans {
     }
   }
 
-  /** Ends the open span of this kind. Returns when the span of `next` begins. */
+  /**
+   * Ends the open span of this kind, if any. Returns the start time to use for the span of the
+   * following fault, `next`.
+   */
   #endSpanAndGetNextStart(kind: FaultKind, next: Fault | null, atMs: number): number {
     const open = this.#openSpans.get(kind);
     const lastEndMs = this.#endedSpans.findLast((span) => span.kind === kind)?.toMs ?? -Infinity;
@@ -120,7 +128,7 @@ function currentFault(kind: FaultKind, { report }: ClusterState, absences: Absen
   }
   const injected = nodes.flatMap((node) =>
     (statusOf(node)?.aimedFaults ?? [])
-      // A link that loses everything is a cut, and is listed as a partition.
+      // Skip a link that drops every message, because it is already shown as a partition.
       .filter((fault) => fault.kind === kind && (fault.kind !== "link" || fault.dropRate < 1))
       .map((fault) => ({ id: node.id, text: `${node.id} ${describeFault(fault)}` })),
   );

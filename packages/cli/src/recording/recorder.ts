@@ -12,18 +12,22 @@ import { RECORDING_VERSION } from "./recording-file.ts";
 
 const POLL_MS = 250;
 /**
- * The most trace pages to read from a node after recording ends. Without a limit, a node that
- * produces pages faster than they are read would delay shutdown forever. A node keeps fewer pages
- * than this, so the limit loses nothing that happened during the recording.
+ * Each node keeps a trace of its recent Raft activity, which the recorder fetches in pages. After
+ * the stop signal, the recorder fetches at most this many more pages per node. Otherwise, a busy
+ * node could delay shutdown forever. A node keeps fewer pages than this, so nothing from before the
+ * stop signal is lost.
  */
 const PAGES_AFTER_END_MAX = 64;
 
 /**
- * Records the dashboard's inputs and the nodes' traces. The file stays readable even if the
- * recorder is killed.
+ * Records a cluster's activity to a file, for later replay. The file holds the nodes' traces, and
+ * the statuses and events that the dashboard would receive. It stays readable even if the recorder
+ * is killed.
  */
 export class Recorder {
+  /** The number of bytes written to the file. */
   bytes = 0;
+  /** The number of node events recorded. */
   events = 0;
   /** How many times a node discarded trace data that the recorder had not read yet. */
   traceGapCount = 0;
@@ -57,8 +61,8 @@ export class Recorder {
       const { report, address } = input;
       if (report.kind === "events") this.events += report.events.length;
       if (report.kind !== "state" || report.via !== undefined) return;
-      // Start one trace poller per node. The poller uses the address from which the node last sent
-      // its status.
+      // The node sent its status directly, not through another node (`via`), so `address` is
+      // reachable. Poll the node's trace at that address, with one poller per node.
       this.#addresses.set(report.status.nodeId, address);
       const id = report.status.nodeId;
       if (!tracePollers.has(id)) tracePollers.set(id, this.#pollTrace(id, signal));

@@ -8,7 +8,9 @@ interface Tick {
   readonly label: string;
 }
 
+/** The maximum number of intervals between ticks on the time axis. */
 const TIME_INTERVALS_MAX = 10;
+/** The maximum number of intervals between ticks on the value axis. */
 const VALUE_INTERVALS_MAX = 4;
 const HOUR_MS = 3_600_000;
 const TIME_STEPS_MS = [
@@ -17,6 +19,11 @@ const TIME_STEPS_MS = [
   ...[1, 2, 3, 6, 12].map((count) => HOUR_MS * count),
 ].toSorted((a, b) => a - b);
 
+/**
+ * Sizes in pixels. `left` and `right` are the margins, and `width` and `height` are the size of the
+ * plot area. `row` and `faultRow` are the heights of a node's row and a fault's row in the
+ * timeline, and `gap` separates the two groups of rows.
+ */
 const CHART_LAYOUT = {
   left: 64,
   width: 880,
@@ -45,7 +52,7 @@ interface Bar {
   readonly y: number;
   readonly height: number;
   readonly kind: keyof typeof TIMELINE_COLOURS;
-  /** The tooltip. */
+  /** The text shown when the pointer is over the bar. */
   readonly tooltip: string;
   /** Alternative labels, in order of preference. The first that fits in the bar is drawn. */
   readonly labels: readonly string[];
@@ -188,7 +195,7 @@ export function valueTicks(highest: number): Tick[] {
   }));
 }
 
-/** The smallest of 1, 2 or 5 times a power of ten that is at least `minStep`. */
+/** Rounds `minStep` up to the next number in the series …, 1, 2, 5, 10, 20, 50, … */
 function roundUpToNiceStep(minStep: number): number {
   const power = 10 ** Math.floor(Math.log10(minStep));
   return power * ([1, 2, 5].find((digit) => digit * power >= minStep) ?? 10);

@@ -15,7 +15,7 @@ export interface Sample {
   readonly writesPerSecond: number | null;
 }
 
-/** The data that a report shows. */
+/** The data for the report page about a recorded run of a cluster. */
 export interface RunSummary {
   readonly finalState: RecordedState;
   readonly rolePeriods: readonly RolePeriod[];
@@ -28,7 +28,7 @@ export interface RunSummary {
     readonly text: string;
   }[];
   readonly samples: readonly Sample[];
-  /** The cluster states for which the report draws the nodes' logs. */
+  /** The moments of the run at which the report shows a diagram of the nodes' Raft logs. */
   readonly statesToDraw: readonly ClusterMoment[];
 }
 
@@ -37,7 +37,10 @@ export interface RunSummary {
  */
 const DRAW_DELAY_AFTER_ELECTION_MS = 1000;
 const DRAWN_ELECTIONS_MAX = 6;
-/** About a day of samples. A report with more would be unusable. */
+/**
+ * The limit on a report's samples, role periods and faults together. It allows about a day of
+ * recording. A larger report would be unusable.
+ */
 const DATA_POINTS_MAX = 200_000;
 
 /** `requestedDrawTimesMs` are the times, relative to the start, at which to draw the logs. */
@@ -94,8 +97,9 @@ export async function summarize(
 }
 
 /**
- * If `period` is an outage (its term is null), moves its start back to the node's last reply. As
- * recorded, an outage starts only when the node's silence was noticed.
+ * The recording dates a node's outage from when the missing replies were noticed, which is too
+ * late. If `period` is an outage (its term is null), this function moves its start back to the
+ * node's last reply.
  */
 function backdateIfOutage(period: RolePeriod, { cluster }: RecordedState): RolePeriod {
   const lostAtMs = [...cluster.links.values()].find(({ nodeId }) => nodeId === period.id)?.lostAtMs;
@@ -182,8 +186,9 @@ function toSample({ atMs, cluster }: RecordedState): Sample {
 }
 
 /**
- * The elections won in this state's batch of node events. `arePast` marks events from before the
- * recorder connected to the node. Those are timed by the node's clock, not by their arrival.
+ * Returns the elections won, if this state was produced by a batch of events from a node. An
+ * election is normally dated by when the batch arrived. If the events happened before the recorder
+ * connected to the node (`arePast`), the node's own timestamps are used instead.
  */
 function electionsIn({ input, atMs, startMs, cluster }: RecordedState): RunSummary["elections"] {
   if (input.kind !== "link" || input.report.kind !== "events") return [];

@@ -21,8 +21,9 @@ const ELECTIONS_MAX = 8;
 const STEPS_MAX = 150;
 
 /**
- * In pixels. `characterWidth` is the average width of a character, because SVG text cannot be
- * measured in advance.
+ * Dimensions of a sequence diagram, in pixels. A badge is a rounded label that shows a node's role.
+ * `characterWidth` is the average width of a character, because SVG text cannot be measured in
+ * advance.
  */
 const SIZES_PX = {
   width: 972,
@@ -33,9 +34,16 @@ const SIZES_PX = {
   arrowHeight: 30,
   characterWidth: 6.6,
 } as const;
+/**
+ * The total width of all lanes, in pixels: `perLane` for each lane, clamped between `min` and
+ * `max`. A lane is one participant's column in the diagram.
+ */
 const LANES_WIDTH = { min: 400, max: 600, perLane: 104 } as const;
 
-/** From the Okabe-Ito palette, darkened where it is used for text. */
+/**
+ * Arrow colours, from the colour-blind-safe Okabe-Ito palette. They are darkened so that they are
+ * also legible as text.
+ */
 const ARROW_COLOURS = {
   request: "#33404f",
   granted: "#007a59",
@@ -50,9 +58,9 @@ const ROLE_COLOURS = {
 } as const;
 
 /**
- * Renders the report's sequence diagrams, for the most recent elections and the most recent write.
- * Only the last diagram of each kind is expanded when the page opens.
- * @param episodes the traced elections and writes, oldest first.
+ * Renders the HTML report's sequence diagrams, for the most recent elections and the most recent
+ * write. Only the last diagram of each kind is expanded when the page opens.
+ * @param episodes Oldest first. An episode is the recorded steps of one election or one write.
  */
 export function sequenceSection(episodes: readonly Episode[], startMs: number): string {
   const elections = episodes.filter(({ kind }) => kind === "election");

@@ -10,9 +10,11 @@ function applyCommand({ id, lost }: RecoveryPlan): string {
 
 /**
  * Prints what a recovery from quorum loss would keep and lose, and the command that starts it. A
- * recovery creates a new cluster from the best surviving log. The output uses two special terms:
- * - To "found a new lineage" is to create that new cluster.
- * - A "sealed" node has stopped running Raft, in preparation for the recovery.
+ * recovery bootstraps a new cluster from the most up-to-date surviving log. The output uses two
+ * special terms:
+ * - The "new lineage" is that new cluster, and the "old lineage" is the cluster that it replaces.
+ * - A "sealed" node has stopped running Raft, in preparation for the recovery. Its `phase` is then
+ * no longer "member".
  */
 export function printPlan(printer: Printer, assessment: Assessment): void {
   const { plan, survivors, source, lost, ignored } = assessment;

@@ -34,7 +34,9 @@ export function resolveArchive(path: string): string | null {
 }
 
 /**
- * Runs the helper process on the archive at `location`, and returns the helper's result.
+ * Runs the helper process on the archive at `location`, and returns the helper's result. If
+ * `restore` is null, the helper only checks the archive. The helper's entry point is the module
+ * `#lab`.
  * @throws CommandError if the archive cannot be read, or the helper fails.
  */
 export async function runArchiveJob<Result>(
@@ -78,6 +80,10 @@ export async function runArchiveJob<Result>(
   });
 }
 
+/**
+ * Serves the helper's read requests from an `ArchiveTarget`: the local directory or object store
+ * that holds the archive.
+ */
 class ArchiveReader {
   readBytes = 0;
   /**

@@ -31,9 +31,10 @@ export function problemText(location: string, { name, what }: ArchiveProblem): s
 }
 
 /**
- * Two alternative flags to suggest for restoring up to the given point: by time (`--to`) and by
- * revision (`--to-rev`). Both restore the same keys. But changes to users and leases do not advance
- * the revision, so only `--to` includes those made after the last key change.
+ * Returns two alternative flags to suggest for restoring up to the given point: by time (`--to`)
+ * and by revision (`--to-rev`). Both restore the same keys. They differ if users or leases changed
+ * after the last write to a key. Such changes do not advance the revision, so only `--to` restores
+ * them.
  */
 export function restorePointFlags({ revision, timeMs }: ArchivePoint): string[] {
   return [
@@ -48,6 +49,10 @@ export function noArchiveError(location: string): CommandError {
   });
 }
 
+/**
+ * The error for a `--to` time that matches no single state, because a leader's clock passed that
+ * time and was then set back. `revisions` are the alternatives to suggest for `--to-rev`.
+ */
 function clockWentBackError(fromFlag: string, revisions: readonly number[]): CommandError {
   return new CommandError(
     "failed",

@@ -13,19 +13,20 @@ import { CommandError } from "../shell/errors.ts";
 import { resolveArchive, runArchiveJob } from "./archive-job.ts";
 import { restoreRefusedError, timeText } from "./archive-wording.ts";
 
-/** What `--from -` stands for. */
+/** The path that represents standard input, which the user selects with `--from -`. */
 export const STDIN_PATH = "/dev/stdin";
 
 /**
- * What `--from` names: a backup file, or a point in time in an archive. An archive is a continuous
- * backup.
+ * The backup that the `--from` option selects: a backup file, or a point in time in an archive. An
+ * archive is a continuous backup of the cluster's log.
  */
 export interface BackupArgument extends OpenedBackup {
-  /** Absolute. */
+  /** The absolute path of the backup file, or the location of the archive. */
   readonly path: string;
   /**
-   * Text to append to a suggested command so that it selects the same point of the archive, such as
-   * ` --to-rev 42`. It starts with a space. Empty if neither `--to` nor `--to-rev` was given.
+   * The flag that selects this point in time, with a leading space, such as ` --to-rev 42`. The CLI
+   * appends the flag to the commands that it suggests. Empty if neither `--to` nor `--to-rev` was
+   * given.
    */
   readonly pointInTimeFlag: string;
   /** Null for a backup file. */
@@ -33,8 +34,9 @@ export interface BackupArgument extends OpenedBackup {
 }
 
 /**
- * Opens what `--from` names: verifies a backup file, or replays an archive. Call it before starting
- * or changing any node, so that a bad backup has no effect. Returns null without `--from`.
+ * Opens the backup that `--from` selects. A backup file is verified, and an archive is replayed up
+ * to the requested point. Call this before starting or changing any node, so that a bad backup has
+ * no effect. Returns null if `--from` was not given.
  * @throws CommandError
  */
 export async function openBackupArgument(
@@ -94,8 +96,8 @@ async function openFile(context: CommandContext, path: string): Promise<OpenedBa
 }
 
 /**
- * Copies standard input to a temporary file, because the backup is read again for the upload to
- * each node.
+ * Opens a backup from standard input. The input is first copied to a temporary file, because a pipe
+ * can be read only once, and the backup must be uploaded to each node.
  */
 function openPipedBackup(context: CommandContext): Promise<OpenedBackup> {
   return withTemporaryFile("standard input", async (path) => {

@@ -20,8 +20,8 @@ const LOCAL_ONLY_COMMANDS =
   /^(?:up|down|ps|kill|stop|start|restart|pause|resume|logs|add-node|remove-node)\b/u;
 
 /**
- * Rewrites suggested commands so that they work when pasted: they invoke the program as the user
- * did, and select the same cluster.
+ * A hint is a `quorate` command that a message suggests to the user. This class rewrites hints so
+ * that they work when pasted: they invoke the program as the user did, and select the same cluster.
  */
 export class Hints {
   readonly #commandPrefix: string;

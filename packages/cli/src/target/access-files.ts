@@ -15,7 +15,10 @@ import { CommandError } from "../shell/errors.ts";
 import { expandTilde } from "../input/input-file.ts";
 import { type Environment, environmentValue } from "../shell/environment.ts";
 
-/** How a command connects to its target. */
+/**
+ * How to connect to the target, which is the cluster that a command acts on. `targetFields` holds
+ * what the configuration and credentials files say about that cluster.
+ */
 interface TargetConnection {
   readonly settings: ConnectionSettings;
   readonly targetFields: Pick<
@@ -24,6 +27,10 @@ interface TargetConnection {
   >;
 }
 
+/**
+ * Where to read credentials. `source` names the flag, variable or setting that gave `path`, for
+ * messages.
+ */
 type CredentialsSource = Pick<FileOption, "path" | "source">;
 
 /**
@@ -193,6 +200,10 @@ export class AccessFiles {
     return (loadCredentials(credentials).clusterId ?? clusterId) === clusterId ? credentials : null;
   }
 
+  /**
+   * Adds the user and password of `--user`, if given. `credentials` is false if there is no
+   * credentials file, and so no TLS.
+   */
   #settingsWithLogin(credentials: ConnectionSettings["credentials"]): ConnectionSettings {
     const { options, password } = this.#context;
     if (options.user === null || password === null) return { credentials };

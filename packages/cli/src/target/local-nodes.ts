@@ -17,11 +17,12 @@ import { lastRoles } from "../local-cluster/folders/last-role.ts";
 import { supersededDataError } from "../local-cluster/folders/node-data.ts";
 import { needsRoles, selectNodes } from "./node-selector.ts";
 
+/** Help text for selectors: the command-line arguments that choose which nodes to act on. */
 export const SELECTOR_HELP = "one or more of: a node name, leader, follower, random, all";
 
 /**
- * How long to wait for the cluster's lock. This is enough because commands release the lock before
- * any long wait for nodes.
+ * How long to wait for the lock that lets only one command at a time change a local cluster.
+ * Commands release the lock before any long wait for nodes, so this timeout is enough.
  */
 export const LOCK_TIMEOUT_MS = 30_000;
 
@@ -43,7 +44,7 @@ export function acquireClusterLock(
   });
 }
 
-/** Lists the paths that a purge did not delete. */
+/** Lists the paths that were left in place when the data of a cluster or node was deleted. */
 export function printKeptPaths({ printer }: CommandContext, paths: readonly string[]): void {
   for (const path of paths) printer.line(`Kept ${path}: it may not belong to this cluster.`);
 }
@@ -101,7 +102,10 @@ export async function resolveNodes(
   });
 }
 
-/** Resolves selectors among nodes that cannot reply. `leader` and `follower` mean their last role. */
+/**
+ * Resolves selectors among the nodes that are down or paused. Such nodes cannot report their roles,
+ * so `leader` and `follower` refer to the last role in each node's log file.
+ */
 export function selectByLastRole(
   cluster: LocalCluster,
   selectors: readonly string[],
@@ -121,7 +125,10 @@ export function selectByLastRole(
   });
 }
 
-/** If two nodes claim to be leader, `leader` selects the one with the higher term. */
+/**
+ * Returns the node's reported role, or null. If two nodes claim to be leader, the one with the
+ * lower term gets null.
+ */
 function roleOf(report: ClusterReport | null, id: NodeId): Role | null {
   if (report === null) return null;
   const role = report.nodes.find((node) => node.id === id)?.role ?? null;
@@ -131,8 +138,8 @@ function roleOf(report: ClusterReport | null, id: NodeId): Role | null {
 /**
  * Waits until the started nodes have caught up, and prints the outcome. Gives up after `--timeout`
  * without progress.
- * @throws CommandError `failed` if a node's data is superseded (health `replaced`), which means
- * that it dates from before a restore or recovery of the cluster.
+ * @throws CommandError `failed` if a restore or recovery of the cluster has superseded a node's
+ * data. Such a node's `health` is `replaced`.
  */
 export async function reportCatchUp(
   context: CommandContext,

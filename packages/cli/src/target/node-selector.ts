@@ -3,7 +3,10 @@ import type { NodeId, Role } from "@quorate/wire";
 import { CommandError } from "../shell/errors.ts";
 import type { LocalNodeState } from "../local-cluster/local-cluster.ts";
 
-/** The properties of a node that selectors match on. */
+/**
+ * The properties of a node that selectors match on. A selector is a command-line argument that
+ * picks nodes: a node id, or a keyword such as `leader`.
+ */
 export interface SelectableNode {
   readonly id: NodeId;
   readonly state: LocalNodeState;

@@ -164,8 +164,8 @@ export function reportsOf(
 }
 
 /**
- * Sends a request to each of these nodes, using a temporary client. Each {@link CutOutcome} holds
- * one node's error, or null if that node accepted the request.
+ * Sends a request to each of these nodes, using a temporary client. Returns one outcome per node,
+ * whose `error` is null if the node accepted the request.
  */
 export async function sendToNodes(
   observed: ObservedCluster,
@@ -214,7 +214,7 @@ export function throwIfAllDenied(
   if (denied !== undefined && exitReasonForOutcomes(outcomes) === "notApplied") throw denied;
 }
 
-/** The exit reason when some nodes did not confirm. */
+/** Chooses the command's exit reason when not every node has acknowledged the request. */
 export function exitReasonForOutcomes(outcomes: readonly CutOutcome[]): ExitReason {
   if (outcomes.some(({ error }) => error?.outcome === "unknown")) return "outcomeUnknown";
   return outcomes.some(({ error }) => error === null) ? "failed" : "notApplied";

@@ -120,7 +120,7 @@ function isCausedByRequest({ code, outcome, reason }: RequestError): boolean {
   return HANDLING_BY_CODE[code].isCausedByRequest;
 }
 
-/** Maps a failed request to its exit reason. */
+/** Returns the name of the CLI's exit code for a failed request. */
 export function exitReasonOf(error: RequestError, isWrite: boolean): ExitReason {
   const { exitReason } = HANDLING_BY_CODE[error.code];
   if (exitReason !== null) return exitReason;
@@ -147,7 +147,10 @@ function wasHandshakeRefused(error: RequestError): boolean {
   );
 }
 
-/** The `why:` lines for an unreachable cluster, one per endpoint. */
+/**
+ * Describes the last failed attempt at each endpoint, one line each. The CLI prints these lines
+ * below the error message.
+ */
 function describeAttempts(error: RequestError): string[] {
   const lineByEndpoint = new Map<string, string>();
   for (const attempt of error.attempts) {

@@ -65,8 +65,10 @@ function openClusterByName(context: CommandContext, name: string): LocalCluster 
 /**
  * Finds the local cluster that a command refers to: the named one, else the only running cluster,
  * else the only cluster. Null if there is none.
- * The result can be a copied cluster folder, such as a backup, if the user named the copy or no
- * original exists. Call this directly only from commands that inspect or delete the folder.
+ *
+ * A user may have copied a cluster's folder, for example as a backup. This function returns such a
+ * copy if the user named it, or if there are only copies. So only commands that inspect or delete
+ * the folder should call this function directly.
  * @throws CommandError `notFound` for an unknown name, `usage` if there are several candidates,
  * `failed` if the only one is unreadable.
  */
@@ -105,8 +107,9 @@ function findLocalCluster(context: CommandContext): LocalCluster | null {
 }
 
 /**
- * Makes the command connect with the local cluster's key, ignoring any other credentials. A user
- * who controls the cluster's processes counts as the cluster's admin.
+ * Makes the command connect with the local cluster's secret key file, ignoring any other
+ * credentials. A user who controls the cluster's processes counts as the cluster's admin. Also
+ * extends the default timeouts if the cluster was started with `--slow`.
  */
 export function useLocalAdminCredentials({ keyPath, file }: LocalCluster): void {
   if (file.slow === true) markClusterSlow();

@@ -1,7 +1,8 @@
 /**
- * The keeper: the child process that runs the daemons for `startCluster({ daemons: true })`. It
- * serves the test's calls over a socket on file descriptor 3. When the socket closes, it kills the
- * daemons and deletes their data.
+ * The entry point of the keeper process. A test that calls `startCluster({ daemons: true })` spawns
+ * the keeper, and the keeper starts one daemon for each node. The test sends calls, such as `start`
+ * or `kill`, over a socket on file descriptor 3. When the socket closes, the keeper kills the
+ * daemons and deletes their data, so that no daemon outlives the test.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { Socket } from "node:net";
@@ -97,8 +98,8 @@ async function start(plan: ClusterPlan): Promise<KeptCluster> {
   const client = new QuorateClient({ endpoints, timeoutMs: START_TIMEOUT_MS, ...security });
   await Promise.all(daemons.map((daemon) => daemon.start(client)));
   if (restoreFrom !== undefined) await restore(restoreFrom, clusterId, nodes, security);
-  // A readiness check: only a leader replies to this request, and only once all of the store's
-  // features are enabled.
+  // List the leases only to wait until the cluster is ready. This request succeeds only when a
+  // leader is elected and all of the store's features are enabled.
   await client.leases({ timeoutMs: START_TIMEOUT_MS });
   const scheme = settings["secure"] === true ? "https" : "http";
   const etcdEndpoints = nodes.flatMap(({ etcdAddress }) =>

@@ -16,14 +16,14 @@ export class TestDaemon extends ChildDaemon {
   static readonly #instances: TestDaemon[] = [];
   static #isStopped = false;
 
-  /** Kills every daemon of this process, and lets none start again. */
+  /** Kills every daemon that this process has started, and makes all later calls of `start` fail. */
   static async killAll(): Promise<void> {
     TestDaemon.#isStopped = true;
     await Promise.all(TestDaemon.#instances.map((daemon) => daemon.terminate("SIGKILL")));
   }
 
   readonly address: string;
-  /** Called if the process exits by itself after its start. */
+  /** Called if the daemon exits unexpectedly after it has started successfully. */
   onFailure: (message: string) => void = () => undefined;
   readonly #directory: string;
   readonly #settings: Settings;
@@ -55,7 +55,7 @@ export class TestDaemon extends ChildDaemon {
     this.expectNoExit();
   }
 
-  /** Sends SIGTERM, and SIGKILL if that takes too long. */
+  /** Sends SIGTERM. Sends SIGKILL if the daemon has not exited within `SHUTDOWN_TIMEOUT_MS`. */
   async shutDown(): Promise<void> {
     const timer = setTimeout(() => void this.terminate(), SHUTDOWN_TIMEOUT_MS);
     await this.terminate("SIGTERM");

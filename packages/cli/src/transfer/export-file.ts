@@ -33,7 +33,10 @@ export class ExportFile implements ExportSink {
   readonly previousExport: PartialExport | null;
   readonly #finalPath: string;
   readonly #handle: FileHandle;
-  /** The temporary name. Null if the target is not a regular file, or is already complete. */
+  /**
+   * The temporary path, `FILE.part`. Null if there is nothing to rename: the destination is not a
+   * regular file, or the resumed export was already complete.
+   */
   readonly #partialPath: string | null;
 
   private constructor(
@@ -66,8 +69,8 @@ export class ExportFile implements ExportSink {
     const file = await withExportErrors(name, () => followSymlinks(name));
     const partial = partialPath(file);
     return withExportErrors(file, async () => {
-      // An export written by `quorate export > FILE` is under its final name, even if it is
-      // incomplete.
+      // `quorate export > FILE` writes directly to FILE, without a `.part` file. So FILE itself may
+      // be the incomplete export.
       const hasFinalName = !(await exists(partial));
       if (hasFinalName && !(await exists(file))) throw nothingToResume(file);
       const handle = await open(toFsPath(hasFinalName ? file : partial), "a+");
@@ -190,7 +193,7 @@ interface PartialExport {
   /** The last key in the file, or null if there is none. */
   readonly lastKey: Uint8Array | null;
   readonly count: number;
-  /** Whether the file has its final line. */
+  /** Whether the file ends with the trailer line that marks a finished export. */
   readonly isComplete: boolean;
   /** Size of the complete lines. Anything after them is a truncated line. */
   readonly sizeBytes: number;

@@ -18,11 +18,12 @@ import type { KeyWithLineNumber } from "./read-keys.ts";
 export interface InputFlags extends KeyFlags, SourceOptions {
   readonly prefix: string;
   readonly into: string;
+  /** Also import the keys that had a lease. */
   readonly leased: boolean;
   readonly fromLine: number;
 }
 
-/** The keys that an import takes from its file. */
+/** Reads and validates the input of `quorate import`, and yields the keys that the flags select. */
 export class ImportInput {
   /** Keys read so far, and the total in the file (null if unknown). */
   keysRead = 0;
@@ -60,7 +61,10 @@ export class ImportInput {
     return this.#source?.kind === "lines";
   }
 
-  /** What the user should check. Complete once all keys have been read. */
+  /**
+   * Warnings about the input, to show to the user. The list is complete once all keys have been
+   * read.
+   */
   get notes(): string[] {
     const notes = this.#source?.kind === "document" ? [...this.#source.notes] : [];
     if (this.skippedLeasedKeys > 0) {

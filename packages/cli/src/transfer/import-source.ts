@@ -21,7 +21,10 @@ import {
 } from "./read-keys.ts";
 import { LINE_MAX_CHARACTERS } from "./record-line.ts";
 
-/** The limit on input that is decoded as a whole, which takes several times its size in memory. */
+/**
+ * The size limit for a document, which is any input other than JSON Lines. A document is decoded
+ * all at once, and that takes several times its size in memory.
+ */
 const DOCUMENT_MAX_BYTES: number = 128 * 1024 * 1024;
 
 /**
@@ -58,8 +61,8 @@ export interface SourceOptions {
 }
 
 /**
- * The keys of an input. JSON Lines input is validated as it is streamed. Any other input has
- * already been decoded and validated in full.
+ * The keys and values to import. JSON Lines input (`lines`) is validated as it is streamed. Any
+ * other input (`document`) has already been decoded and validated in full.
  */
 export type ImportSource =
   | { readonly kind: "lines"; readonly keys: AsyncIterable<KeyWithLineNumber> }
@@ -94,7 +97,7 @@ function isExportLine(line: string): boolean {
 
 /**
  * Returns the first non-blank line, and a stream that still yields the whole input. The line is
- * null if it cannot be decoded, or is too long for an export.
+ * null if it cannot be decoded, or is longer than a line of `quorate export` can be.
  */
 async function peekFirstLine(
   input: Input,

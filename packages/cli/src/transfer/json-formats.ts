@@ -68,7 +68,11 @@ function detectListFormat(list: readonly unknown[]): ImportFormat {
   });
 }
 
-/** Decodes the entries of `document`, which is a list, or has one in `kvs`. */
+/**
+ * Decodes the entries of `document`, which is either an array or an object with an array in `kvs`.
+ * Each entry becomes a `KeyLine`: one key and value to import. The entry's position in the array
+ * serves as its line number.
+ */
 function decodeEntries(document: unknown, decode: (entry: Fields) => KeyLine): KeyWithLineNumber[] {
   const entries = isObject(document) ? document["kvs"] : document;
   if (!Array.isArray(entries)) throw new CommandError("usage", "the input has no list of keys");

@@ -48,11 +48,13 @@ export class KeyWriter {
    * {@link firstUnwrittenLine} can report where to resume.
    */
   readonly #unconfirmedBatches: Map<Batch, Promise<void>> = new Map();
-  /** The keys in the open and in-flight batches, as Latin-1. */
+  /** The keys that were added but are not yet known to be written, as Latin-1 strings. */
   readonly #pendingKeys: Set<string> = new Set();
+  /** The batch that is being filled and has not been sent. */
   #openBatch: Batch = { keys: [], bytes: 0 };
   /**
-   * Whether the last batch found existing keys, in which case the next one reads before it writes.
+   * Whether some keys of the last batch already existed in the store. If so, the next batch reads
+   * its keys before it writes them.
    */
   #expectsExistingKeys = false;
   #failure: { readonly error: unknown } | null = null;

@@ -14,7 +14,10 @@ export interface PendingPut {
   readonly modRevision: number;
 }
 
-/** Finds the keys that are missing from the store or need to be overwritten. */
+/**
+ * Compares a batch of keys to import with the store. Returns the keys that are missing or need to
+ * be overwritten, and whether any key of the batch already exists.
+ */
 export async function findPendingPuts(
   client: QuorateClient,
   keys: readonly KeyWithLineNumber[],

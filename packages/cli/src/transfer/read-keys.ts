@@ -14,8 +14,9 @@ export interface KeyWithLineNumber extends KeyLine {
 }
 
 /**
- * Reads the keys from one export, from several concatenated exports, or from key lines without an
- * export's header and final line.
+ * Reads the keys to import. A file written by `quorate export` has a header line, one JSON line per
+ * key, and a final line with the key count. The input may be one such export, several concatenated
+ * exports, or just lines with keys.
  * @throws CommandError `usage` for an invalid line or a truncated file.
  */
 export async function* readKeys(input: Input): AsyncGenerator<KeyWithLineNumber> {
@@ -41,8 +42,8 @@ export async function* readKeys(input: Input): AsyncGenerator<KeyWithLineNumber>
     throw error instanceof EncodingError ? wrongEncodingError(error) : error;
   }
   if (lastLineText === "") throw emptyInputError();
-  // The last line may be invalid. If it is inside an export and lacks its closing brace, skip this
-  // error, so that the file is reported as truncated.
+  // Report an invalid last line, unless the line is inside an export and lacks its closing brace.
+  // In that case the file was cut off mid-line, which the next check reports.
   if (lineError !== null && (!reader.isInsideExport || lastLineText.endsWith("}"))) {
     throw invalidInputError(`line ${lineNumber}`, lineError);
   }

@@ -57,7 +57,10 @@ const ETCD_OR_CONSUL_FIELDS: ReadonlySet<string> = new Set([
 const ORIGINAL_FILE_HINT = "import the file as etcdctl or consul wrote it, without jq";
 const JSON_FORMAT_HINT = "quorate import FILE --format json   (if each field is a key)";
 
-/** The longest valid line: every byte escaped as `\u0000`, plus the field names. */
+/**
+ * The length of the longest valid line. That line has a key and a value of maximum size, with each
+ * byte written as a six-character JSON escape, plus the field names.
+ */
 export const LINE_MAX_CHARACTERS: number = 6 * (KEY_MAX_BYTES + VALUE_MAX_BYTES) + 4096;
 
 /** A line that is not valid in an export. */
@@ -128,7 +131,7 @@ function invalidJsonError(line: string): InvalidLineError {
     : new InvalidLineError('is not valid JSON such as {"key":"a","value":"1"}');
 }
 
-/** Decodes a record. @throws InvalidLineError. */
+/** Decodes the JSON fields of a line that holds one key. @throws InvalidLineError. */
 export function decodeRecord(fields: Readonly<Record<string, unknown>>): KeyLine {
   const { key: keyField, value: valueField, lease = null, ...otherFields } = fields;
   const unknownField = Object.keys(otherFields).find((name) => !IGNORED_FIELDS.has(name));
@@ -147,7 +150,10 @@ export function decodeRecord(fields: Readonly<Record<string, unknown>>): KeyLine
   );
 }
 
-/** @throws InvalidLineError unless the store accepts a key and a value of these sizes. */
+/**
+ * Builds a {@link KeyLine}. @throws InvalidLineError if the key is empty, or the key or value is
+ * too long.
+ */
 export function validatedKeyLine(key: Buffer, value: Buffer, isLeased: boolean): KeyLine {
   if (key.length === 0) throw new InvalidLineError('"key" must not be empty');
   if (key.length > KEY_MAX_BYTES) throw tooLong("key", key, KEY_MAX_BYTES);
@@ -172,7 +178,10 @@ function decodeBytesField(name: string, field: unknown): Buffer {
   );
 }
 
-/** The bytes of the field `name`, which is text. @throws InvalidLineError. */
+/**
+ * Converts a JSON string field to UTF-8 bytes. `name` is for error messages. @throws
+ * InvalidLineError.
+ */
 export function decodeTextField(name: string, field: unknown): Buffer {
   if (field === undefined) throw new InvalidLineError(`has no "${name}"`);
   if (typeof field !== "string") throw new InvalidLineError(`"${name}" is not a string`);
@@ -180,7 +189,7 @@ export function decodeTextField(name: string, field: unknown): Buffer {
   throw new InvalidLineError(`"${name}" contains a lone surrogate, which UTF-8 cannot encode`);
 }
 
-/** The bytes of the field `name`, which is base64. @throws InvalidLineError. */
+/** Converts a base64 field to bytes. `name` is for error messages. @throws InvalidLineError. */
 export function decodeBase64Field(name: string, field: unknown): Buffer {
   if (field === undefined) throw new InvalidLineError(`has no "${name}"`);
   const bytes = typeof field === "string" ? Buffer.from(field, "base64") : null;

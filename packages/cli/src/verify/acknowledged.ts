@@ -26,7 +26,7 @@ export class Acknowledged {
   readonly #writesByKey = new Map<string, KeyWrites>();
   #writeCount = 0;
 
-  /** Writes that were acknowledged and had an effect. */
+  /** The number of writes that were acknowledged and had an effect. */
   get writes(): number {
     return this.#writeCount;
   }

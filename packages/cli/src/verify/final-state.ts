@@ -15,7 +15,9 @@ const COMPARE_INTERVAL_MS = 50;
 export interface ReadBackOptions {
   readonly client: QuorateClient;
   readonly keys: readonly string[];
+  /** The newest acknowledged write of each key. */
   readonly acknowledged: Acknowledged;
+  /** Adds an operation to the history for the linearizability check. */
   readonly record: (operation: Operation) => void;
   /** Timeout for the whole read-back. */
   readonly timeoutMs: number;
@@ -23,6 +25,7 @@ export interface ReadBackOptions {
 }
 
 export interface ReadBack {
+  /** The keys whose final state contradicts the acknowledged writes. */
   readonly losses: readonly Loss[];
   /** Keys that could not be read in time. */
   readonly unread: readonly string[];

@@ -8,9 +8,12 @@ const DEFAULT_TIME_LIMIT_MS = 120_000;
 const PROGRESS_INTERVAL_MS = 1_000;
 
 /**
- * The progress of a linearizability check. It is reported at most once a second, plus once when
- * reading ends. The checker splits the history into independent parts: `partitions` is their
- * number, and `decided` is how many have a verdict so far.
+ * The progress of a linearizability check of a history file. Progress is reported at most once a
+ * second, and once more when the whole file has been read.
+ *
+ * The checker splits the history into independent parts. `partitions` counts those parts, and
+ * `decided` counts the parts that have a verdict so far. `steps` counts the steps of the search for
+ * a valid order of operations.
  */
 export type FileCheckProgress =
   | { readonly kind: "reading"; readonly lines: number }
@@ -57,10 +60,10 @@ export class NoHistoryError extends Error {
 }
 
 /**
- * Reads and checks a history in a worker thread, so that signals, clients and progress output stay
- * responsive.
+ * Reads a history file and checks it for linearizability. The work runs in a worker thread, so that
+ * the main thread can still handle OS signals, run clients and print progress.
  *
- * @throws NoHistoryError, a read error, or the signal's abort reason.
+ * @throws NoHistoryError, a read error, or the abort reason of `options.signal`.
  */
 export async function checkFile(path: string, options: FileCheckOptions = {}): Promise<Verdict> {
   const { input, signal, onProgress } = options;

@@ -20,7 +20,10 @@ export interface FaultRecord {
    * acknowledged. Null if no such write was acknowledged.
    */
   writesResumedAfterMs: number | null;
-  /** From healing until all nodes followed one leader and had caught up; null on timeout. */
+  /**
+   * The time from healing the fault until all nodes followed one leader and had caught up. Null if
+   * that wait timed out.
+   */
   caughtUpAfterMs: number | null;
 }
 
@@ -29,24 +32,26 @@ export interface NemesisOptions {
   readonly target: FaultTarget;
   /** The seeded random source. */
   readonly random: Dice;
+  /** Measures how long clients wait for an acknowledged write. */
   readonly availability: Availability;
   /**
-   * Called with `tried` after each attempt to inject a fault. If the fault took effect, this is
-   * called again with `healed`, after healing the fault and waiting for the nodes to catch up.
+   * Called with the stage `tried` after each attempt to inject a fault. If the fault took effect,
+   * called again with the stage `healed`, after healing the fault and waiting for the nodes to
+   * catch up.
    */
   readonly onRecord: (record: FaultRecord, stage: "tried" | "healed") => void;
 }
 
 /**
- * Timeouts for catching up after a fault. A large backlog takes time, so the wait continues while
- * the nodes make progress.
+ * Limits on the wait for the nodes to catch up after a fault. A large backlog takes time, so the
+ * wait times out only after `stallMs` without progress, or after `totalMs` in all.
  */
 const CATCH_UP_LIMITS = { stallMs: 30_000, totalMs: 600_000 };
 
 /** Some bugs appear only in quiet periods, so there is a pause between faults. */
 const PAUSE_BETWEEN_FAULTS_MS = { min: 200, max: 1_200 };
 
-/** No fault begins if less time than this is left. */
+/** No new fault is injected if the run has less time left than this. */
 const SHORTEST_ROUND_MS = 200;
 
 /** The probability of injecting a second fault during the first. */
@@ -68,6 +73,7 @@ export class Nemesis {
   readonly records: FaultRecord[] = [];
   readonly #options: NemesisOptions;
   readonly #startedMs: number = performance.now();
+  /** Yields the kinds of fault in random order, each once before any repeats. */
   readonly #kindRotation: Rotation<FaultKind>;
 
   constructor(options: NemesisOptions) {
@@ -152,8 +158,8 @@ export class Nemesis {
     const healedMs = performance.now();
     for (const record of records) record.durationMs = healedMs - this.#startedMs - record.atMs;
     const { monitor } = this.#options.target;
-    // Writes never stop, so a node has caught up once it has what was committed at the time of
-    // healing.
+    // Clients keep writing, so the commit index keeps rising. A node therefore counts as caught up
+    // once it reaches the index that was committed when the fault was healed.
     const targetCommitIndex = highestCommit(monitor.report());
     const isCaughtUp = await monitor
       .untilOrStalled(

@@ -156,6 +156,10 @@ export class OperationRunner {
       return "failed";
     }
     this.#options.acknowledgedWrites.unknown(op.key, op.kind === "put" ? op.value : null);
+    /**
+     * As in Jepsen's histories, the outcome `info` means that the write may or may not have been
+     * applied.
+     */
     this.#record({ ...this.#clientAndTimes(times), op, outcome: "info" } as Operation);
     this.#unknownWrites += 1;
     return "unknown";

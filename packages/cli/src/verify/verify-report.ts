@@ -4,7 +4,13 @@ import type { VerifyReport } from "./verify-run.ts";
 import type { Painter } from "../output/colors.ts";
 import { jsonCount, type JsonValue } from "../output/json.ts";
 
-/** The line that is printed when a fault is injected or healed. */
+/**
+ * Formats the progress line for a fault: after the attempt to inject the fault ("tried"), or after
+ * the fault has ended ("healed").
+ *
+ * `event.shape` is the variant of the fault, and `event.proof` is the evidence that the fault took
+ * effect. A "missed" fault could not be injected, or its effect could not be confirmed.
+ */
 export function faultLine(record: FaultRecord, stage: "tried" | "healed"): string {
   const { event, kind } = record;
   const elapsedMs = record.atMs + (stage === "healed" ? (record.durationMs ?? 0) : 0);
@@ -57,7 +63,10 @@ function statsByKind(faults: readonly FaultRecord[]): FaultStats[] {
   });
 }
 
-/** The statistics and findings as text. */
+/**
+ * The statistics and findings as text. `verdict.tier` names the algorithm that checked
+ * linearizability.
+ */
 export function verifyLines(report: VerifyReport, paint: Painter): string[] {
   const { counts, workloadMs, verdict, comparison } = report;
   const perSecond = Math.round((counts.ok * 1_000) / workloadMs);

@@ -204,8 +204,10 @@ export interface Evidence {
 }
 
 /**
+ * Why a run can fail:
  * - `notLinearizable`: the checker found a violation.
- * - `undecided`: the checker reached no verdict.
+ * - `undecided`: the checker gave up (verdict `unknown`), or the history was unusable (verdict
+ * `void`).
  * - `lost`: an acknowledged write is gone.
  * - `diverged`: two nodes have different states at the same applied index.
  * - `notServing`: reads failed after the faults were healed.

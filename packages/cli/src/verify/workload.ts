@@ -30,8 +30,8 @@ const CHAIN_KEYS = 2;
 const USES_PER_GENERATION = 1500;
 
 /**
- * The most appends to one chain key, whose value is a list. After that a new key is used, to keep
- * values short.
+ * The maximum length of a list that clients append to. When a list is full, a new key is used, to
+ * keep values short.
  */
 export const CHAIN_LENGTH_MAX = 40;
 
@@ -267,7 +267,10 @@ async function increment(context: StepContext): Promise<OperationOutcome[]> {
   return [outcome, await runner.put(key, value, found?.modRevision ?? 0)];
 }
 
-/** Appends to a list. Each value holds the whole list, so a lost append stays visible. */
+/**
+ * Appends to a list. Each value holds the whole list, so a lost append can still be detected in any
+ * later value.
+ */
 async function append(context: StepContext): Promise<OperationOutcome[]> {
   const { runner, random, keys } = context;
   const key = keys.chain(random);
@@ -316,7 +319,7 @@ export class KeySpace {
     this.#prefix = prefix;
   }
 
-  /** Every key that was given out. */
+  /** Every key that has been picked so far. */
   get used(): ReadonlySet<string> {
     return this.#used;
   }
@@ -344,7 +347,7 @@ export class KeySpace {
     return this.#prefixAndRecord(`chain-${number}-${this.#chainGenerations[number] ?? 0}`);
   }
 
-  /** Marks a chain as full, so that the next append starts a new one. */
+  /** Marks the list at `key` as full, so that later appends use a new key. */
   chainIsFull(key: string): void {
     this.#chainGenerations.forEach((generation, number) => {
       if (key === `${this.#prefix}chain-${number}-${generation}`) {

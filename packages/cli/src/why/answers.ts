@@ -16,12 +16,12 @@ const SLOW_LATENCY_MS = 10;
 /** A p99 latency of syncs or writes above this is reported as slow. */
 const SLOW_P99_MS = 50;
 /**
- * The p99 counts only once there are this many samples. With fewer, it is just the worst sample,
- * such as a sync during the node's start.
+ * The p99 is ignored until there are this many samples. With fewer samples, the p99 is just the
+ * worst one, such as a slow sync during startup.
  */
 const P99_SAMPLES_MIN = 100;
 
-/** The nodes' current statuses and recent events. */
+/** The input to the diagnosis of `quorate why`: the nodes' current statuses and recent events. */
 export interface Evidence {
   /** A sentence for each configured host that is not a member. */
   readonly nonMemberHostNotes?: readonly string[];
@@ -33,7 +33,7 @@ export interface Answer {
   /** True if the problem that the user asked about, such as having no leader, really exists. */
   readonly problemExists: boolean;
   readonly verdict: string;
-  /** In the order in which to fix them. */
+  /** The causes of the problem, in the order in which they should be fixed. */
   readonly causes: readonly Cause[];
   /** Supporting details reported by the nodes. */
   readonly facts: readonly string[];
@@ -313,7 +313,7 @@ function findSlowCauses(report: ClusterReport): Cause[] {
     !isSlow(leader ?? {}) &&
     (leader?.commitP99Ms ?? 0) > SLOW_P99_MS &&
     (leader?.writesApplied ?? 0) >= P99_SAMPLES_MIN;
-  // A commit waits neither for a learner nor for a node that is cut off.
+  // Consider only voters that the leader can reach, because a commit does not wait for other nodes.
   const voters = votingGroups(report.members)
     .flat()
     .filter((id) => report.leader?.peersWithCutLink.includes(id) !== true);

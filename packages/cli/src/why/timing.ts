@@ -8,10 +8,13 @@ export interface NodeTiming extends Omit<Measurement, "wallMs"> {
   readonly status: NodeStatus;
   /** The round trip time to the slowest of the node's peers. */
   readonly roundTripMs: number | null;
-  /** How far its clock is ahead of this machine's, and the error bound. */
+  /**
+   * How far the node's clock is ahead of this machine's clock, and the maximum error of that
+   * measurement.
+   */
   readonly clock: { readonly aheadMs: number; readonly errorMs: number } | null;
   readonly elections: readonly Election[];
-  /** The length of the period that the node's recorded events cover. */
+  /** How far back the node's event history goes. `elections` covers only this period. */
   readonly eventSpanMs: number;
 }
 
@@ -110,8 +113,8 @@ function checkPauses(nodes: readonly NodeTiming[], timeoutMs: number): TimingChe
 }
 
 /**
- * Uses the time between elections as MTBF, because elections are the failures that nodes can
- * observe.
+ * Checks that the election timeout is far below the mean time between failures (MTBF). Nodes cannot
+ * observe failures directly, so each election counts as one failure.
  */
 function checkTimeBetweenFailures(nodes: readonly NodeTiming[], timeoutMs: number): TimingCheck {
   const observedMs = Math.min(
@@ -147,7 +150,7 @@ function checkSettingsMatch(nodes: readonly NodeTiming[]): TimingCheck {
 }
 
 /**
- * Reports the measured clock skew, but gives advice only if it exceeds the limit even after
+ * Reports the measured clock skew. The check fails only if the skew exceeds the limit even after
  * subtracting the measurement error.
  */
 function checkClocks(nodes: readonly NodeTiming[]): TimingCheck {

@@ -47,7 +47,10 @@ export interface AddUserOptions extends RequestOptions {
 }
 
 export interface RevokeCertificateOptions extends RequestOptions {
-  /** Your own CA issued the certificate, so the cluster has no record of it. */
+  /**
+   * Set this if your own CA issued the certificate. The cluster has no record of such certificates,
+   * so the serial number is not looked up.
+   */
   readonly ownCa?: boolean;
 }
 
@@ -61,8 +64,8 @@ export interface AuthChangeOptions extends RequestOptions {
 
 export interface AuthChangeResult {
   /**
-   * The access revision after the change. It counts changes of users, roles and security settings,
-   * and is separate from the store's revision.
+   * A counter of the changes to users, roles and security settings, including this change. The
+   * counter is separate from the store's revision.
    */
   readonly accessRevision: number;
 }
@@ -71,8 +74,9 @@ const STATUS_TIMEOUT_MS = 1000;
 const ADD_USER_OPTIONS = [...CANCELLATION_OPTION_NAMES, "password", "roles"];
 
 /**
- * Manages users, roles and permissions. Changes need the role `root` or the cluster key. A change is
- * not retried once a node may have received it: after the outcome `unknown`, check {@link info}.
+ * Manages users, roles and permissions. Changes need the role `root` or the cluster key. A change
+ * is not retried once a node may have received it. If an error's `outcome` is `unknown`, call
+ * {@link info} to see whether the change took effect.
  */
 export class Auth {
   readonly #calls: ClientCalls;
@@ -106,9 +110,10 @@ export class Auth {
 
   /**
    * Applies `changes` in order, in one log entry: all of them take effect, or none.
-   * It applies only what is listed. Unlike {@link deleteUser}, it keeps a deleted user's personal
-   * role `user@NAME`. Unlike {@link revokeCertificate}, it does not check that a serial number is
-   * known.
+   *
+   * Only the listed changes are made. Unlike {@link deleteUser}, this method keeps the role
+   * `user@NAME`, which holds the permissions granted directly to user NAME. Unlike
+   * {@link revokeCertificate}, this method does not check that a serial number is known.
    */
   change(
     changes: readonly AuthChange[],
@@ -134,8 +139,9 @@ export class Auth {
   }
 
   /**
-   * Deletes a user, and its personal role `user@NAME` unless another user also has that role. The
-   * user's certificates and password stop working, and its watches end.
+   * Deletes a user. Also deletes the role `user@NAME`, which holds the permissions granted directly
+   * to user NAME, unless another user has that role. The user's certificates and password stop
+   * working, and the user's watches end.
    */
   async deleteUser(user: string, options?: OrDefault<RequestOptions>): Promise<AuthChangeResult> {
     parseChanges([{ kind: "deleteUser", user }]);
@@ -214,7 +220,10 @@ export class Auth {
     return this.change([{ kind: "deleteRole", role }], options);
   }
 
-  /** Lets a role read or write `keys`, in place of an earlier grant of the same keys. */
+  /**
+   * Lets a role read or write `keys`. Replaces any permission that the role has for exactly the
+   * same keys.
+   */
   grantPermission(
     role: string,
     type: PermissionType,
@@ -386,8 +395,8 @@ function parseCertificate(certificate: unknown): UserCertificate {
 }
 
 /**
- * Also accepts the forms that OpenSSL prints, so that a revocation works however the serial is
- * formatted.
+ * Validates and normalizes a certificate's serial number. Also accepts the formats that OpenSSL
+ * prints, so that a revocation works however the number is written.
  */
 function parseSerial(serial: unknown): string {
   const normalized = typeof serial === "string" ? plainSerial(serial) : null;

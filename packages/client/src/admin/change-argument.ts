@@ -73,7 +73,10 @@ export function changeArgument(change: unknown, options: unknown): MembersChange
   }
 }
 
-/** Validates link faults. @throws RequestError `invalid`. */
+/**
+ * Validates fault-injection rules, each of which drops or delays messages to or from one peer.
+ * @throws RequestError `invalid`.
+ */
 export function faultsArgument(rules: unknown): LinkFault[] {
   const isList = Array.isArray(rules) && rules.length <= LINK_FAULTS_MAX;
   if (!isList) {

@@ -107,9 +107,9 @@ export class NodeInspector {
   }
 
   /**
-   * Injects `fault` for `ttlMs`. A `ttlMs` of 0 clears that fault, and a null `fault` clears all.
-   * Fails with `faultsNotAllowed` unless the node runs with `--allow-faults`. Faults do not survive
-   * a restart.
+   * Injects `fault` into ("aims it at") this node for `ttlMs`. A `ttlMs` of 0 clears that fault,
+   * and a null `fault` clears all faults. Fails with `faultsNotAllowed` unless the node runs with
+   * `--allow-faults`. Faults do not survive a restart.
    */
   aim(fault: AimedFault | null, ttlMs: number): Promise<void> {
     return rejectOnThrow(() => {

@@ -47,9 +47,15 @@ export interface SubscribeOptions {
    * starts with the latest `eventBacklogMax` events.
    */
   readonly resume?: ResumePoint | null;
-  /** How many past events to start with if `resume` does not apply. Default: 0. */
+  /**
+   * How many past events to start with, if `resume` is not given or the node cannot continue from
+   * that point. Default: 0.
+   */
   readonly eventBacklogMax?: number;
-  /** Maximum number of states and deltas per second, from 1 to 50. Default: 10. */
+  /**
+   * The maximum number of status updates (`onState` and `onDelta`) per second, from 1 to 50.
+   * Default: 10.
+   */
   readonly stateRateMaxHz?: number;
 }
 

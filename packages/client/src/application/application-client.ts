@@ -8,7 +8,10 @@ import type { QueryOptions } from "../store/query.ts";
 import type { ApplicationTypes, CallSignature } from "./application-types.ts";
 import { RefusalError } from "./refusal-error.ts";
 
-/** The signatures of a definition's commands or queries, by name. */
+/**
+ * Maps the name of each command, or of each query, to its signature. `Definition` is the type of an
+ * application made with `defineApplication`.
+ */
 export type CallsByName<
   Definition extends ApplicationTypes,
   Kind extends "commands" | "queries",
@@ -41,13 +44,18 @@ export interface ApplicationClient<Definition extends ApplicationTypes = Applica
     name: Name,
     ...rest: CallArguments<CallsByName<Definition, "commands">[Name], OrDefault<RequestOptions>>
   ): Promise<CallResult<CallsByName<Definition, "commands">[Name]>>;
-  /** Runs a query, which writes no log entry. Resolves with null if it has no answer within `waitMs`. */
+  /**
+   * Runs a query, which writes no log entry. A query's handler returns null or undefined to say
+   * that it has no answer yet. The call then waits up to `options.waitMs` for an answer, and
+   * resolves with null if none comes.
+   */
   query<Name extends keyof CallsByName<Definition, "queries">>(
     name: Name,
     ...rest: CallArguments<CallsByName<Definition, "queries">[Name], OrDefault<QueryOptions>>
   ): Promise<CallResult<CallsByName<Definition, "queries">[Name]>>;
 }
 
+/** The underlying client, which sends commands and queries as raw bytes. */
 interface ByteClient {
   apply(command: Uint8Array, options?: RequestOptions): Promise<Uint8Array>;
   query(query: Uint8Array, options?: QueryOptions): Promise<Uint8Array | null>;
@@ -78,6 +86,11 @@ function encodeCall(name: string, input: unknown): Uint8Array {
   }
 }
 
+/**
+ * Returns the result in `reply`, or throws the error that the reply reports. If the cluster's
+ * application was not made with `defineApplication`, the reply cannot be decoded. The thrown error
+ * then has `outcomeIfUntyped` as its outcome, which says whether the call may have taken effect.
+ */
 function decodeReply(reply: Uint8Array, outcomeIfUntyped: RequestError["outcome"]): unknown {
   const status = readReplyStatus(reply);
   if (status === null) {

@@ -1,25 +1,33 @@
 import type { Validator } from "../recipes/decoder.ts";
 
-/** One member's instance of a typed application, with the byte-level interface that a node calls. */
+/**
+ * An application is a custom state machine that the cluster replicates. This is one member's
+ * instance of an application created with `defineApplication`. The node calls its methods with
+ * encoded bytes.
+ */
 export interface TypedApplication {
-  /** Lets the node call `query`. */
+  /** Tells the node that this application implements `query`. */
   readonly answersQueries: true;
   /**
-   * The version of the state hash, as given to `defineApplication`. Only hashes of members with the
-   * same version are compared.
+   * Members compare hashes of their state to detect divergence. This is the version of that hash,
+   * as given to `defineApplication`. Hashes are compared only between members with the same
+   * version.
    */
   readonly hashVersion: number;
   /** Runs a command. A command that fails changes nothing, and its reply says why. */
   apply(command: Uint8Array, context?: HandlerContext): Uint8Array;
-  /** Runs a query. Null if it has no answer yet. */
+  /**
+   * Runs a query. Returns null if the query has no answer yet. The client may then wait for the
+   * state to change.
+   */
   query(query: Uint8Array): Uint8Array | null;
   /** Returns the whole state. */
   save(): Uint8Array;
   /** Replaces the whole state. */
   load(state: Uint8Array): void;
   /**
-   * Hashes the state: the hash covers everything that a handler can observe, including the order of
-   * keys.
+   * Hashes the state. The hash covers everything that a command or query can observe, including the
+   * order of keys.
    */
   hash(): Uint8Array;
 }

@@ -67,6 +67,10 @@ export class DeclaredApplication implements TypedApplication {
     Object.defineProperty(this, SCREEN_COMMAND, { value: this.#validateBeforePropose.bind(this) });
   }
 
+  /**
+   * Applies a log entry and returns the reply. If a command failed validation before it was
+   * proposed, the entry holds the error reply instead of the command, and is returned unchanged.
+   */
   apply(command: Uint8Array, context?: HandlerContext): Uint8Array {
     if (readReplyStatus(command) !== null) return command;
     const reply = this.#runHandler(

@@ -37,7 +37,9 @@ export function createProxy(target: object, access: StateAccess): object {
       methods ??= isCollection ? collectionMethods(target, access) : arrayMethods(target, access);
       if (Object.hasOwn(methods, key)) return methods[key];
       const inherited: unknown = Reflect.get(target, key);
-      // The other methods of a Set, such as `union`, only read its members, which are primitives.
+      // The remaining Set methods, such as `union`, may safely run on the real Set. They change
+      // nothing, and cannot expose an object in the state, because a Set in the state holds only
+      // primitives.
       const isSetReadMethod = target instanceof Set && key !== "constructor";
       return isSetReadMethod && typeof inherited === "function"
         ? inherited.bind(target)

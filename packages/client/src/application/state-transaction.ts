@@ -3,24 +3,28 @@ import { createProxy, type StateAccess } from "./state-proxy.ts";
 import { asEntries, UndoLog } from "./undo-log.ts";
 
 /**
- * Gives one call of a command or query handler access to the application's state, and can roll its
- * changes back. The cost depends on what the handler touches, not on the state's size.
- * At commit, the objects that the handler stored in the state are replaced with deep copies. The
- * copies are made by serializing with `flatten` and deserializing with `unflatten`, as for a
- * snapshot. So handlers behave the same on a member that loaded a snapshot and on a member that
- * applied every command.
+ * Gives one call of a command or query handler access to the application's state, and can roll the
+ * call's changes back. The cost depends on what the handler touches, not on the state's size.
+ *
+ * A handler may store an outside object in the state, like `user` in `state.owner = user`. Such an
+ * object is called a handler object. At commit, each handler object in the state is replaced with a
+ * deep copy. The copy is made by serializing with `flatten` and deserializing with `unflatten`, as
+ * for a snapshot. So handlers behave the same on a member that loaded a snapshot and on a member
+ * that applied every command.
  */
 export class StateTransaction implements StateAccess {
   /** Maps each view (the proxy or copy that the handler gets) to the object behind it. */
   readonly originalByView: Map<unknown, object> = new Map();
   readonly #viewByOriginal = new Map<unknown, object>();
   /**
-   * "Handler objects": objects from outside the state that the handler stored in it, like `user` in
-   * `state.owner = user`. They are copied only at commit, because the handler may still change
-   * them.
+   * The objects from outside the state that the handler has stored in the state. They are copied
+   * only at commit, because the handler may still change them.
    */
   readonly #handlerObjects = new Set<unknown>();
-  /** The keys and array ranges of the state in which the handler's objects may be stored. */
+  /**
+   * The keys and array ranges that may now hold handler objects. `commit` looks only in these
+   * places.
+   */
   readonly #writtenKeys: [container: object, key: unknown][] = [];
   readonly #writtenRanges = new Map<unknown[], [start: number, end: number]>();
   readonly #undo = new UndoLog();
@@ -72,7 +76,8 @@ export class StateTransaction implements StateAccess {
       count,
       items.map((item) => this.#unwrapOrTrackHandlerObject(item)),
     );
-    // Widen the range of earlier writes by as much as this splice can have shifted them.
+    // This splice may have moved items that were written earlier. Widen the recorded index range so
+    // that it covers both those items and the new ones.
     let [from, to] = this.#writtenRanges.get(array) ?? [Infinity, -Infinity];
     [from, to] = [Math.max(0, from - removed.length), to + items.length];
     if (items.length > 0) [from, to] = [Math.min(from, start), Math.max(to, start + items.length)];
@@ -150,10 +155,12 @@ export class StateTransaction implements StateAccess {
   }
 
   /**
-   * The operations behind the proxy of a handler object. In `state.owner.team = state.teams[0]`,
-   * where `owner` is a handler object, the team's view is stored, not its original. The handler may
-   * still have a direct reference to `owner`. Through that reference, it could change an original
-   * without going through a proxy.
+   * Implements reads and writes for the proxy of a handler object. Unlike {@link set}, these writes
+   * store a view without unwrapping it.
+   *
+   * For example, a handler runs `state.owner = user` and then `state.owner.team = state.teams[0]`.
+   * If the real team object were stored, the handler could change it through `user.team`, bypassing
+   * the proxies and the undo log.
    */
   #handlerObjectAccess(undo: UndoLog): StateAccess {
     return {

@@ -13,10 +13,11 @@ interface Entries {
 const SPREAD_MAX_ITEMS = 1000;
 
 /**
- * For each container, maps each key to its rank: a number that increases in insertion order.
- * Undoing a deletion puts the key back at the end of the container, so a rollback then sorts the
- * keys by rank. This is cheaper than finding the key's position at every deletion. A container gets
- * its ranks when a key is first deleted from it.
+ * Remembers the order of each container's keys, so that a rollback can restore that order. Each key
+ * maps to its rank: a number that increases in insertion order. Undoing a deletion puts the key at
+ * the end of the container, so the rollback then sorts the keys by rank. This is cheaper than
+ * finding the key's position at every deletion. Ranks are created lazily, at the first deletion
+ * from a container.
  */
 const insertionRanks = new WeakMap<object, Map<unknown, number>>();
 let nextRank = 0;

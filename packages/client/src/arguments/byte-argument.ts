@@ -32,8 +32,9 @@ export function prefixArgument(name: string, prefix: unknown): Uint8Array {
 }
 
 /**
- * The bytes of a range's bound, which may be empty, or longer than a key. @throws RequestError
- * `invalid`.
+ * The bytes of the start or end of a key range. They may be empty, or exceed the size limit for
+ * keys.
+ * @throws RequestError `invalid`.
  */
 export function boundArgument(name: string, bound: unknown): Uint8Array {
   return typeof bound === "string"
@@ -98,8 +99,8 @@ function isDetached(buffer: ArrayBufferLike): boolean {
 }
 
 /**
- * Whether the view's buffer was transferred, or shrank below the end of the view. The length does
- * not show this, because such a view looks empty. The difference is that its methods throw.
+ * Whether the view's buffer was transferred, or shrank below the end of the view. Such a typed
+ * array reports length 0, like a valid empty array, but its methods throw.
  */
 function isOutOfBounds(view: ArrayBufferView): boolean {
   try {

@@ -2,9 +2,13 @@
  * Rules that reject option names from etcd3, etcdctl, Consul and ioredis, and tell the caller what
  * to use instead. List a name here only if ignoring it would make the call behave differently from
  * what the caller expects.
+ *
  * A program may pass an object that mixes our options with unrelated properties. So a generic name
  * such as `id`, `name`, `version` or `retries` is rejected only by calls where it is probably meant
  * as an option.
+ *
+ * In a rule, `when` selects the values to reject. `unless` lists options that turn the rule off if
+ * the caller also passes one of them.
  */
 import { ANY_VALUE, type OptionRule, aliasRule, unsupportedRule } from "./option-rules.ts";
 
@@ -234,8 +238,9 @@ export const DELETE_RANGE_RULES: readonly OptionRule[] = [
 ];
 
 /**
- * Rejects other spellings of `leaseId`, such as `lease_id`. An alias rule always covers such
- * spellings, so no real alias is listed here.
+ * Rejects other spellings of `leaseId`, such as `lease_id`. `aliasRule` rejects such spellings
+ * automatically. There are no further names to reject, so the second argument just repeats
+ * `leaseId`.
  */
 export const GRANT_LEASE_RULES: readonly OptionRule[] = [aliasRule("leaseId", "leaseId")];
 

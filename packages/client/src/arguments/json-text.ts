@@ -20,7 +20,8 @@ const SERIALIZABLE_KINDS = /^\[object (?:Object|Array|Module|String|Number|Boole
 /**
  * Serializes `value` without loss, except that undefined properties are left out.
  *
- * @throws RequestError `invalid`, with the path of the first part that JSON cannot carry.
+ * @throws RequestError with the code `invalid` if JSON cannot represent some part of `value`. The
+ * message gives the path to the first such part.
  */
 export function losslessJson(value: unknown): string {
   return serialize(value, (part, parent, name) => {
@@ -30,11 +31,16 @@ export function losslessJson(value: unknown): string {
   });
 }
 
-/** Serializes as `JSON.stringify` does, but refuses promises. @throws RequestError `invalid`. */
+/**
+ * Serializes as `JSON.stringify` does, but refuses promises.
+ *
+ * @throws RequestError with the code `invalid` if `value` contains a promise or cannot be
+ * serialized.
+ */
 export function lenientJson(value: unknown): string {
   const text = serialize(value, null);
-  // A promise serializes as `{}`, so the slower pass that detects promises is needed only if the
-  // text contains that.
+  // Checking for promises takes a second, slower pass. A promise serializes as `{}`, so skip that
+  // pass if the text contains no `{}`.
   return text.includes("{}")
     ? serialize(value, (part) => (isPromise(part) ? AWAIT_PROMISE_HINT : null))
     : text;

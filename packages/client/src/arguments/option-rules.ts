@@ -22,10 +22,17 @@ interface RuleConditions {
 export interface OptionRule extends RuleConditions {
   /** Normalized with {@link normalizeName}. */
   readonly names: ReadonlySet<string>;
+  /**
+   * Creates the error for the rejected option `name`. `argument` names the parameter that contained
+   * the option.
+   */
   readonly error: (argument: string, name: string) => RequestError;
 }
 
-/** Makes `prev_kv`, `prev-kv` and `PrevKV` one name. */
+/**
+ * Lowercases `name` and removes `-` and `_`, so that `prev_kv`, `prev-kv` and `PrevKV` compare
+ * equal.
+ */
 export function normalizeName(name: string): string {
   return name.toLowerCase().replaceAll(/[-_]/gu, "");
 }

@@ -63,7 +63,10 @@ export interface SaveBackupOptions {
    * a follower, and never one whose state is known to have diverged from the majority's.
    */
   readonly endpoint?: string | null | undefined;
-  /** Limits the search for a node, and each wait for data, but not the whole backup. */
+  /**
+   * The timeout for finding a node, and for each wait for data. The backup as a whole has no
+   * timeout.
+   */
   readonly timeoutMs?: number | null | undefined;
   readonly signal?: AbortSignal | null | undefined;
   readonly onProgress?: ((progress: BackupProgress) => void) | null | undefined;
@@ -74,8 +77,9 @@ const OPTION_NAMES = [...CANCELLATION_OPTION_NAMES, "consistency", "endpoint", "
 /** A backup starts again at most this many times, in case every attempt fails in the same way. */
 const RESTARTS_MAX = 2;
 /**
- * The search for a node to back up runs in rounds, each of which polls all nodes' statuses. Round n
- * waits up to n times this long. One unresponsive node delays the backup by the whole wait.
+ * To choose the node that sends the backup, the client polls all nodes' statuses, repeatedly if
+ * necessary. The first poll has this timeout, the second twice this timeout, and so on. The timeout
+ * starts short, because one unresponsive node makes a poll last until its timeout.
  */
 const STATUS_TIMEOUT_MS = 1000;
 const STATUS_TIMEOUT_MIN_MS = 250;
@@ -235,6 +239,10 @@ export class BackupSaver {
     }
   }
 
+  /**
+   * Lists the nodes that may send the backup, the most suitable first. A node whose state differs
+   * from the majority's ("outvoted") is left out.
+   */
   async #findSources(round: number, remainingLimits: RequestLimits): Promise<BackupSources> {
     if (this.#requestedEndpoint !== null) {
       return { endpoints: [this.#requestedEndpoint], failures: [] };
@@ -296,7 +304,7 @@ interface BackupSources {
  * that has applied the most entries is preferred.
  */
 function compareSources(a: NodeStatus, b: NodeStatus, isStale: boolean): number {
-  // Prefer a node without a divergence alarm, that is, one whose state matches the leader's. The
+  // Prefer a node that reports no difference between its state and the leader's, because the
   // leader's state produced the replies that clients saw.
   const byDivergence = Number(hasDivergenceAlarm(a)) - Number(hasDivergenceAlarm(b));
   const byProgress = b.lastApplied - a.lastApplied;

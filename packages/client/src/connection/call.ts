@@ -22,22 +22,22 @@ import { retryPauseMs } from "../runtime/retry-pause.ts";
 import type { RequestTrace } from "./tracing.ts";
 import { denialCode } from "../security/denial.ts";
 
-/** Fraction of a read's timeout that one node gets before the read moves to another. */
+/** The fraction of a read's timeout to wait for one node, before the read is sent to another node. */
 const READ_ATTEMPT_FRACTION = 0.25;
 const READ_ATTEMPT_MIN_MS = 250;
 
 /**
- * Fraction of a write's timeout that one node gets before the write is resent. Applies only to
- * writes that a session deduplicates. The fraction is larger than for reads, because trying another
- * node helps only if the leader is stuck.
+ * The fraction of a write's timeout to wait for one node, before the write is resent. Applies only
+ * to writes that a session deduplicates. The fraction is larger than for reads, because trying
+ * another node helps only if the leader is stuck.
  */
 const WRITE_ATTEMPT_FRACTION = 0.4;
 const WRITE_ATTEMPT_MIN_MS = 1000;
 
 /**
- * After this much silence from a node, a request that is safe to resend starts looking for another
- * node. This is the default minimum election timeout, so a frozen or partitioned leader may have
- * been replaced by then.
+ * If a node leaves a request unanswered for this long, and the request is safe to resend, the
+ * client checks whether to use another node. The value is the default minimum election timeout, so
+ * a frozen or partitioned leader may have been replaced by then.
  */
 const SUSPECT_AFTER_MS = 300;
 
@@ -62,13 +62,20 @@ export interface CallOwner<Result> {
 /** The attempt in flight, at one node. */
 class CurrentAttempt implements LinkRequestHandlers {
   readonly endpoint: string;
+  /**
+   * When the node's silence starts to count: the send time, plus any intended delay such as a long
+   * poll.
+   */
   readonly waitStartMs: number;
   /** The connection predates the attempt, so it may have broken unnoticed long ago. */
   readonly isOnReusedConnection: boolean;
   request: LinkRequest | null = null;
-  /** When to check the node for silence next. Infinity: never. */
+  /** When to next check whether the node has been silent for too long. Infinity means never. */
   silenceCheckAtMs = Infinity;
-  /** Cancels the leader search or liveness probe. Null: none is running. */
+  /**
+   * When the node is silent, the call either searches for a new leader or checks that the node is
+   * alive. This function cancels that work. Null if neither is running.
+   */
   stopProbing: (() => void) | null = null;
   readonly #call: AttemptOwner;
 
@@ -179,6 +186,11 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     return Math.min(this.#deadlineMs, this.#attempt?.silenceCheckAtMs ?? Infinity);
   }
 
+  /**
+   * Called once `wakeAtMs` has passed. Times the call out, or checks on a silent node. If the
+   * client has meanwhile learned that the cluster runs in slow mode, the timeout is first extended,
+   * once.
+   */
   wake(nowMs: number): void {
     const extraMs = this.#limits.slowModeExtensionMs?.() ?? 0;
     if (extraMs > 0) this.#limits = limitsAfter(this.#limits, 0);
@@ -207,6 +219,10 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     this.#fail(code, this.#currentOutcome(), why);
   }
 
+  /**
+   * Called when the cluster turns out to have been restored or rebuilt. Fails the call, unless the
+   * request is for one specific node.
+   */
   historyChanged(why: string): void {
     if (this.#settled || this.#request.pinnedTo !== null) return;
     const error = historyChangedError(why, this.#currentOutcome());
@@ -246,9 +262,9 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   }
 
   #send(endpoint: string, nowMs: number = this.#context.platform.stack.nowMs()): void {
-    // Check the signal before sending. If it is a lock's signal, its `aborted` getter checks
-    // whether the lock has expired. So merely accessing `aborted` can abort the signal, which ends
-    // this call.
+    // Do not send a request on behalf of a lock that has expired. The abort signal of a distributed
+    // lock checks for expiry whenever `aborted` is read. If the lock has expired, the signal fires
+    // at that moment, and the abort listener fails this call.
     if (this.#limits.signal?.aborted === true) return;
     const { nodes, inFlight } = this.#context;
     const link = nodes.link(endpoint);
@@ -504,7 +520,10 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     this.#retry();
   }
 
-  /** Only for requests that are safe to resend. */
+  /**
+   * Stops waiting for the attempt's reply, and logs a timeout. Use it only for a request that is
+   * safe to resend.
+   */
   #abandonAttempt(attempt: CurrentAttempt, message: string): void {
     const { endpoint, request } = attempt;
     if (request?.sent === true) this.#mayHaveEffect = true;

@@ -28,8 +28,8 @@ export interface ClientCallsOptions {
   /** Default request timeout, in ms. */
   readonly timeoutMs: number;
   /**
-   * True if the program set no timeout. The default is then extended if the cluster was slowed down
-   * with `quorate up --slow`.
+   * True if the application did not configure a timeout, so that `timeoutMs` is the library's
+   * default. That default is extended if the cluster was slowed down with `quorate up --slow`.
    */
   readonly isDefaultTimeout?: boolean;
   /** Whether writes use sessions. */
@@ -48,15 +48,16 @@ export interface ClientResource {
    */
   checkDeadline?(nowMs: number): void;
   /**
-   * Called when the cluster turns out to have been rebuilt, restored or recovered. Present only if
-   * the object depends on the cluster's old history.
+   * Called when the client learns that the cluster was rebuilt, restored or recovered. The
+   * cluster's history of writes has then changed, so earlier revisions and leases may be invalid.
+   * Present only if that affects the object.
    */
   historyChanged?(error: RequestError): void;
 }
 
 /**
- * The interface through which reads, writes, leases and locks make requests. A namespace wraps it
- * to add its key prefix.
+ * The interface through which reads, writes, leases and locks make requests. A namespaced client
+ * wraps this interface to add a prefix to every key.
  */
 export type ClientCalls = Omit<CallRunner, "close" | "stopResourcesBeforeClose" | "historyChanged">;
 
@@ -285,7 +286,11 @@ export class CallRunner {
     });
   }
 
-  /** Admission control: a request counts against the limits until it settles, even while queued. */
+  /**
+   * Starts a request by calling `begin`, or rejects it if the client is closed or has too many
+   * requests or bytes in flight. A request counts against those limits until it settles, even while
+   * it is queued. `begin` must report the request's result or error to `owner`.
+   */
   #admit<Result>(
     sizeBytes: number,
     trace: RequestTrace | null,
@@ -358,7 +363,8 @@ export class CallRunner {
     if (spec.request.pinnedTo === null && this.context.nodes.isEmpty) {
       throw invalidArgument("endpoints", [], "at least one host:port");
     }
-    // A client that only sends requests pinned to specific nodes must not connect to other nodes.
+    // Track the cluster's members only once a request may go to any node. A client that addresses
+    // every request to a specific node (`pinnedTo`) must not connect to other nodes.
     if (spec.request.pinnedTo === null) this.context.members.start();
     const call = new Call(this.context, spec);
     call.start();
@@ -399,9 +405,10 @@ function sessionOf({ sessionId, ttlMs, coversCommands }: SessionReply): OpenedSe
 }
 
 /**
- * Wraps a custom state machine command that is sent without a session. That happens when the
- * cluster's version is too old to deduplicate such commands. Once a reply sets
- * `deduplicatesCommands`, the cluster supports deduplication, and later commands use sessions.
+ * Wraps a command for the user's state machine that is sent without a session, because the
+ * cluster's version is too old to deduplicate such commands. The wrapper checks the reply's
+ * `coversCommands` flag, which says that the cluster can now deduplicate them. If the flag is set,
+ * later commands use sessions.
  */
 function withoutDeduplication<Result>(
   request: CallRequest<Result>,
@@ -433,9 +440,9 @@ interface WriteSpec<Result> {
 
 /**
  * A write with a serial number in a session, so that it takes effect once however often it is sent
- * (Diss. §6.3). If the session expires, the write is retried in another session. But if a node may
- * already have received the write, it fails as `unknown`, because the cluster could not recognize
- * the retry as a duplicate.
+ * (Raft dissertation §6.3). If the session expires, the write is retried in another session. But if
+ * a node may already have received the write, it fails with the outcome `unknown`, because the
+ * cluster could not recognize the retry as a duplicate.
  */
 class SessionWrite<Result> implements CallOwner<Result> {
   readonly #sessions: Sessions;

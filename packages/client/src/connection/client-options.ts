@@ -31,11 +31,11 @@ export interface QuorateClientOptions extends SecurityOptions {
    */
   readonly clientName?: string;
   /**
-   * Whether writes use a session. The client opens the session with its first write. The cluster
-   * then deduplicates writes, so a write can be retried until it times out and still takes effect
-   * at most once. Without a session, a write whose reply is lost is not retried, and has the
-   * outcome `unknown`. A client that rarely writes may accept that to save the cost of opening a
-   * session. Default: true.
+   * Whether writes use a session, which the client opens with its first write. The cluster then
+   * deduplicates writes, so a write can be retried until it times out and still takes effect at
+   * most once. Without a session, a write whose reply is lost is not retried, and has the outcome
+   * `unknown`. A client that rarely writes may turn sessions off to save the cost of opening one.
+   * Default: true.
    */
   readonly sessions?: boolean;
 }
@@ -45,8 +45,8 @@ export interface RequestOptions {
   /** Timeout in ms, including all retries. Default: the client's `timeoutMs`. */
   readonly timeoutMs?: number;
   /**
-   * Aborting it fails the request with a RequestError `canceled`. Check `outcome`: a write may
-   * still apply.
+   * Aborting this signal fails the request with a RequestError whose code is `canceled`. Check the
+   * error's `outcome`, because a write may still take effect.
    */
   readonly signal?: AbortSignal;
 }

@@ -27,8 +27,12 @@ export interface EndpointCheckOptions {
 
 /**
  * Checks, before the client's first request, that all configured endpoints belong to one cluster.
- * Otherwise a client with mixed endpoints would use whichever cluster replied first. Once the check
- * has passed, finding another cluster only causes a warning (decision 0017).
+ * Otherwise the client would use whichever cluster replied first. The check compares the statuses
+ * that the nodes report. Once it has passed, finding another cluster only causes a warning
+ * (docs/internals/decisions/0017-a-client-has-one-lineage.md).
+ *
+ * A link is the client's connection to one node. The link's `mismatch` says why the client must not
+ * use that node, and is null if the client may use it.
  */
 export class EndpointCheck {
   readonly #options: EndpointCheckOptions;
@@ -64,7 +68,7 @@ export class EndpointCheck {
     return !this.#hasPassed && this.#configuredLinks.length > 1;
   }
 
-  /** The configured endpoints that have no status on their current connection. */
+  /** The links to configured endpoints that have not reported a status on their current connection. */
   get linksWithoutStatus(): NodeLink[] {
     return this.#configuredLinks.filter((link) => !this.#statuses.has(link));
   }
@@ -97,8 +101,8 @@ export class EndpointCheck {
       (link) =>
         this.#statuses.has(link) && (clusterId === null || link.nodeHello?.clusterId === clusterId),
     );
-    // Without any reply there is nothing to compare. A reply from a discovered member is enough,
-    // even if no configured endpoint has replied.
+    // Keep waiting if no usable node has replied. That node may be a configured endpoint, or a
+    // member that the client has discovered.
     if (
       eligible.length === 0 &&
       [...this.#statuses.keys()].every(({ mismatch }) => mismatch !== null)
@@ -145,8 +149,8 @@ export class EndpointCheck {
   }
 
   /**
-   * Groups the nodes by cluster. Empty if every node has proved that it belongs to the client's
-   * cluster.
+   * Groups the nodes by cluster. `isOwn` marks the nodes of the cluster that the client uses.
+   * Returns an empty list if all nodes belong to that cluster.
    */
   #groupByCluster(links: readonly NodeLink[]): (StatusAt & { isOwn: boolean })[][] {
     if (links.every(({ mismatch }) => mismatch === null)) return [];
@@ -172,8 +176,9 @@ export class EndpointCheck {
   }
 
   /**
-   * A warning if most endpoints are silent and are not members of the cluster that replied. The
-   * intended cluster may be down or slow, so that only a wrong endpoint replies.
+   * Returns a warning if most endpoints have not replied, and are not members of the cluster that
+   * did reply. The user's intended cluster may be down or slow, and the reply may come from an
+   * endpoint that was listed by mistake.
    */
   #describeSilentNonMembers(): string | null {
     for (const [{ endpoint, mismatch }, { members, replaces = [] }] of this.#statuses) {
@@ -214,8 +219,9 @@ function seemsStartedOnWrongVolumes(
   endpoints: readonly string[],
 ): boolean {
   if (group.some(hasLeader)) return false;
-  // The cluster with a leader must also list all of these endpoints as members. If only `group`
-  // lists one of them, the user probably does mean the cluster of `group`, most of which is down.
+  // Find the configured endpoints that `group` lists as its members. The cluster with a leader must
+  // list them all too. Otherwise `group` is probably the cluster that the user intended, and has no
+  // leader because most of its nodes are down.
   const groupEndpoints = endpoints.filter((endpoint) =>
     group.some(({ status }) => hasMemberAt(status, endpoint)),
   );
@@ -233,10 +239,12 @@ function hasMemberAt({ members }: NodeStatus, endpoint: string): boolean {
 }
 
 /**
- * Whether `node` is at the address of a member of the given cluster. True if the client reached
- * `node` at a member's address. If `node` merely advertises a member's address, it could be on
- * another network that uses the same addresses. So the cluster must then also report a refused
- * handshake with that member.
+ * Whether `node` occupies the address of a member listed in the given status. There are two ways to
+ * tell:
+ * - The client reached `node` at the member's address.
+ * - `node` advertises the member's address, and the status reports a refused handshake with that
+ * member. Advertising alone proves nothing, because `node` could be on another network that uses
+ * the same addresses.
  */
 function usesMemberAddress(node: StatusAt, { members, peers }: NodeStatus): boolean {
   return members.some(

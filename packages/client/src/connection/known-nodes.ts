@@ -21,12 +21,13 @@ export interface KnownNodesOptions extends LineageGuardOptions, EndpointCheckOpt
 }
 
 /**
- * A client's view of the cluster: the configured and discovered endpoints, their links, the voters
- * and the leader.
- * The client is bound to one lineage: the history of one cluster since it was created, restored or
- * recovered. If a node is not accepted as part of that lineage, its link's `mismatch` says why. For
- * example, a "foreign" node has another cluster's data, and an "unproven" node has not yet shown
- * that it is a member.
+ * A client's view of the cluster: the configured and discovered endpoints, the voters and the
+ * leader. Each endpoint has a link, which manages the connection to that endpoint.
+ *
+ * A lineage is the history of one cluster since the cluster was created, restored or recovered. The
+ * client uses the nodes of only one lineage. If the client does not accept a node, the link's
+ * `mismatch` says why. For example, a "foreign" node has another cluster's data, and an "unproven"
+ * node has not yet shown that it is a member.
  */
 export class KnownNodes {
   /** Checks, before the first request, that all configured endpoints lead to the same cluster. */
@@ -42,7 +43,10 @@ export class KnownNodes {
   /** Node ids by endpoint, only for nodes of the client's lineage. */
   readonly #nodeIds: Map<string, NodeId> = new Map();
   readonly #lineageGuard: LineageGuard;
-  /** The handshakes of the connections on which `#probeIfUnproven` has requested a status. */
+  /**
+   * The connections on which `#probeIfUnproven` has already requested a status. Each connection is
+   * identified by its `Hello` message.
+   */
   readonly #statusRequested: WeakSet<Hello> = new WeakSet();
   #voters: readonly MemberStatus[] = [];
   #configurationIndex: LogIndex = 0;
@@ -101,12 +105,12 @@ export class KnownNodes {
     return this.#links.has(endpoint);
   }
 
-  /** False for an advertised address that has never worked from here. */
+  /** False if the user did not configure `endpoint`, and this client has never connected to it. */
   mayBeReachable(endpoint: string): boolean {
     return this.#options.endpoints.includes(endpoint) || this.link(endpoint).wasEverConnected;
   }
 
-  /** False until the voters are known. */
+  /** Whether `count` is more than half of the voters. False until the voters are known. */
   isMajority(count: number): boolean {
     return this.#voters.length > 0 && count > this.#voters.length / 2;
   }
@@ -149,8 +153,8 @@ export class KnownNodes {
   }
 
   /**
-   * Call when the user explicitly reads from `endpoint`. Its node is then trusted to decide which
-   * cluster the client is bound to.
+   * Call when the user explicitly reads from `endpoint`. The user chose that node, so the client
+   * may adopt the node's lineage.
    */
   trust(endpoint: string): void {
     if (this.#lineageGuard.trust(endpoint)) this.#onHello(this.link(endpoint));
@@ -197,9 +201,9 @@ export class KnownNodes {
   }
 
   /**
-   * Tracks the highest leader term, starting over in a newer epoch. Terms are reused after a
-   * rollback, and a high term from the discarded history must not make every later leader look
-   * stale.
+   * Updates `#leaderTerm`. Within one epoch, the highest term is kept. A term from a newer epoch is
+   * taken even if it is lower, because terms are reused after a rollback. Otherwise a high term
+   * from before the rollback would make every later leader look stale.
    */
   #learnTerm({ nodeHello }: NodeLink, term: Term): void {
     const epoch = lastNumberOf(nodeHello?.epochs);
@@ -209,8 +213,8 @@ export class KnownNodes {
   }
 
   /**
-   * Whether the follower at `endpoint` should keep forwarding to the leader. Also redials the
-   * leader, so that the client returns to it once it can.
+   * Whether the client should keep sending requests through the follower at `endpoint`. If so, also
+   * starts connecting to the leader, so that the client can switch back to a direct connection.
    */
   #stillForwards(endpoint: string, status: NodeStatus): boolean {
     if (this.#leaderEndpoint !== endpoint || this.#forwardedLeaderId !== status.leaderId) {
@@ -234,8 +238,8 @@ export class KnownNodes {
   }: NodeStatus): NodeLink | null {
     const leader = members.find(({ id }) => id === leaderId);
     if (role !== "follower" || leader === undefined || currentTerm < this.#leaderTerm) return null;
-    // Skip this check if the peer list is empty: it may be hidden from a user without the `monitor`
-    // role.
+    // Check that the follower is connected to the leader. An empty peer list proves nothing,
+    // because the list may be hidden from a user without the `monitor` role.
     if (peers.length > 0 && !peers.some(({ id, connected }) => id === leaderId && connected)) {
       return null;
     }
@@ -249,17 +253,18 @@ export class KnownNodes {
   }
 
   /**
-   * Whether the node's status has shown that it has the revisions that this client has seen. Until
-   * then, it might have restarted from an old copy of its data, so writes must wait.
+   * Whether writes may be sent to the node at `endpoint`. The node might have restarted from an old
+   * copy of its data. So its status must first show that the node has reached the revisions that
+   * this client has seen.
    */
   mayWriteTo(endpoint: string): boolean {
     return this.lineage.mayWriteTo(this.link(endpoint).nodeHello);
   }
 
   /**
-   * Caches the leader's endpoint, but only if it is safe to write to, since all writes go there.
-   * Otherwise `#leaderEndpoint` becomes null, and writes wait while the client polls the nodes'
-   * statuses for a leader.
+   * Caches the leader's endpoint. All writes go to that endpoint, so it must pass `mayWriteTo`.
+   * Otherwise `#leaderEndpoint` becomes null, and writes wait while the client polls the nodes for
+   * a leader.
    */
   #setLeader(endpoint: string | null, forwardsTo: NodeId | null): void {
     const isUsable = endpoint !== null && this.mayWriteTo(endpoint);
@@ -319,11 +324,12 @@ export class KnownNodes {
   }
 
   /**
-   * Requests the status of an "unproven" voter as soon as it connects, so that the voter can be
-   * accepted early.
-   * This matters only if the cluster reports no `origin`, the unique id of its lineage. The client
-   * then has just one way to detect a rebuilt cluster: an accepted node comes back with a different
-   * data directory. So nodes must have been accepted before the rebuild.
+   * Requests the status of an "unproven" voter as soon as the voter connects, so that the client
+   * can accept the voter early.
+   *
+   * This is needed only if the cluster reports no `origin`, the unique id of its lineage. If such a
+   * cluster is deleted and created again, the only sign is that a node reconnects with a different
+   * data directory. The client sees that sign only for nodes that it had already accepted.
    */
   #probeIfUnproven(link: NodeLink): void {
     const { nodeHello: hello, mismatch } = link;
@@ -343,7 +349,10 @@ export class KnownNodes {
     });
   }
 
-  /** Until a status has listed the voters, the nodes that have replied stand in for them. */
+  /**
+   * The links to the voters. Until a status has listed the voters, returns the links to all nodes
+   * in `#nodeIds` instead.
+   */
   #voterLinks(): NodeLink[] {
     const endpoints = this.#voters.map(({ id, address }) => this.#endpointOf(id, address));
     return (endpoints.length > 0 ? endpoints : [...this.#nodeIds.keys()]).map((one) =>

@@ -14,7 +14,10 @@ import { isStoreRequest } from "./request-traits.ts";
 
 export interface LineageGuardOptions {
   readonly endpoints: readonly string[];
-  /** Null: adopt the first cluster that replies. */
+  /**
+   * The id of the cluster that the client expects. If null, the client uses the first cluster that
+   * replies.
+   */
   readonly clusterId: ClusterId | null;
   /**
    * Called when the client's cluster was rebuilt, restored or recovered, and the client has
@@ -43,11 +46,15 @@ export interface ClusterView {
 }
 
 /**
- * Keeps a client on one lineage, which is a cluster's history since its creation, restore or
- * recovery. A lineage is identified by an id called the origin. The guard checks the hello that
- * each node sends in its handshake. Unless the node is shown to belong, the guard rejects it by
- * setting `mismatch` on its link. If another lineage has replaced the client's, the guard switches
- * to the new one (decisions 0017 and 0033).
+ * Stops a client from mixing data from different clusters, or from before and after a restore.
+ *
+ * A lineage is a cluster's history since its creation, restore or recovery, and `origin` is the
+ * lineage's unique id. The client is pinned to one lineage: it accepts only nodes of that lineage.
+ *
+ * The guard checks each node's handshake message (`Hello`), and rejects a node by setting
+ * `mismatch` on the node's connection (`NodeLink`). The mismatch is `foreign` if the node has
+ * another lineage, and `unproven` if the guard cannot tell yet. If another lineage has replaced the
+ * client's, the guard switches to the new one (decisions 0017 and 0033).
  */
 export class LineageGuard {
   readonly #options: LineageGuardOptions;
@@ -58,11 +65,14 @@ export class LineageGuard {
    */
   readonly #configuredEndpoints: ReadonlySet<string>;
   /**
-   * Endpoints that the program has named explicitly in a read. Like the configured endpoints, they
-   * may decide the client's lineage.
+   * Endpoints that the caller has passed as the `endpoint` option of a read or backup. Like the
+   * configured endpoints, they may decide the client's lineage.
    */
   readonly #trustedEndpoints = new Set<string>();
-  /** Boot ids of the nodes that were already redialed to get a fresh hello. */
+  /**
+   * The node processes that the client has already reconnected to, to get an up-to-date hello. A
+   * boot id identifies one run of a node.
+   */
   readonly #reconnectedBootIds = new Set<string>();
   #lineage: PinnedLineage;
 
@@ -128,8 +138,8 @@ export class LineageGuard {
   }
 
   /**
-   * Chooses the lineage again, from the `chosen` endpoints, because the current one may have come
-   * from a wrong endpoint. Does nothing if the program has explicitly read from an endpoint.
+   * Chooses the lineage again, from the `chosen` endpoints, because the current lineage may have
+   * come from a wrong endpoint. Does nothing once {@link trust} has been called.
    */
   repinFromEndpoints(chosen: readonly string[]): void {
     if (this.#trustedEndpoints.size > 0) return;
@@ -141,7 +151,10 @@ export class LineageGuard {
     for (const link of [...chosenLinks, ...links]) this.#acceptOrReject(link);
   }
 
-  /** Call after the client has learned the cluster's id, its origin or its members. */
+  /**
+   * Checks again the nodes that were rejected because their lineage could not be determined. Call
+   * after the client has learned the cluster's id, origin or members.
+   */
   recheckUnproven(): void {
     for (const link of this.#view.links()) {
       if (link.mismatch?.kind === "unproven") this.#acceptOrReject(link);
@@ -170,9 +183,10 @@ export class LineageGuard {
     if (linkMismatch !== null || hasMatchingMembers || lineage.isProvenToBelong(hello)) {
       return linkMismatch;
     }
-    // The client knows no origin, so there is none to compare. The expected name at the expected
-    // address is only weak proof, because a node of another cluster could have both. Accept that
-    // proof only from a node of release 0.1, whose cluster may never get an origin.
+    // The client does not know its lineage's id (`origin`), so it cannot compare ids. Finding the
+    // expected node name at this address is weak evidence, because another cluster could use the
+    // same name and address. Rely on the name only for a node of release 0.1, whose cluster may
+    // never get an `origin`.
     const isOldRelease = !hello.capabilities.includes(HISTORY_CAPABILITY);
     const isExpectedOldNode = isOldRelease && this.#view.expectedNodeId(endpoint) === hello.from;
     if ((isExpectedOldNode || this.#trustedEndpoints.has(endpoint)) && hello.origin === undefined) {
@@ -197,9 +211,9 @@ export class LineageGuard {
     const mayRepin = this.#lineage.hasNoOriginOrRevision && !this.#view.hasSeenLeader();
     if (
       link.mismatch?.kind === "unproven" &&
-      // A matching member list is weak proof, because a rebuilt cluster has the same list. Use it
-      // only if the hello lacks the stronger proof, the ids of the peers' data directories
-      // (`acquaintances`).
+      // A matching member list is weak evidence, because a rebuilt cluster has the same list. Use
+      // the list only if the hello has no `acquaintances` field. That field is better evidence: it
+      // holds the unique data directory id of each peer that the node has been connected to.
       link.nodeHello?.acquaintances === undefined &&
       this.#hasMatchingMembers(status) &&
       !this.#looksRebuilt()
@@ -214,8 +228,9 @@ export class LineageGuard {
   }
 
   /**
-   * Whether a new hello might prove the node's membership. A hello lists the peers that the node
-   * has met, and the node may have met more since it sent this one.
+   * Whether reconnecting might show that a rejected node belongs to the client's lineage. A hello
+   * lists the peers that the node has been connected to, and that list may have grown since the
+   * handshake.
    */
   #mayHaveStaleHello({ nodeHello: hello, mismatch: linkMismatch }: NodeLink): boolean {
     if (linkMismatch?.kind !== "unproven" || hello?.acquaintances === undefined) return false;
@@ -229,9 +244,9 @@ export class LineageGuard {
   }
 
   /**
-   * Switches to the node's lineage if that is a restore or recovery of the client's. One such node
-   * is enough, even while the old cluster still has a quorum, because the old members stop as soon
-   * as they meet that node.
+   * Switches to the node's lineage if the node was restored or recovered from the client's cluster.
+   * One such node is enough, even while the old cluster still has a quorum, because the old members
+   * stop as soon as they connect to that node.
    */
   #switchIfRestoredOrRecovered(link: NodeLink): void {
     const { nodeHello: hello, endpoint } = link;

@@ -66,12 +66,15 @@ export interface LinkOptions {
   readonly stack: NetworkStack;
   readonly dialer: ClientDialer;
   holdsLeases(): boolean;
-  /** The node has sent its hello, or updated it. Called before any request is transmitted. */
+  /**
+   * Called when the node's handshake message (its hello) arrives, before any request is
+   * transmitted. Called again whenever the node sends an update to that message.
+   */
   onHello(): void;
   /**
-   * Whether to accept a reply to a key-value request. False if the node's history has diverged from
-   * what the client has seen, for example after a restore. In that case the link's `mismatch` has
-   * been set.
+   * Whether to accept a reply to a key-value request. Returns false if the node's history has
+   * diverged from what the client has seen, for example after a restore. Before returning false,
+   * the callback records the reason with {@link NodeLink.setMismatch}.
    */
   shouldAcceptReply(reply: ClientReply, request: ClientRequest): boolean;
   onConnectionLost(error: ConnectionError | null): void;
@@ -93,7 +96,10 @@ export class LinkRequest {
     this.handlers = handlers;
   }
 
-  /** Stops calling its handlers. A stream also ends at the node. */
+  /**
+   * Stops calling the request's handlers. If the request opened a stream, also tells the node to
+   * cancel the stream.
+   */
   abandon(): void {
     this.#link.abandon(this);
   }
@@ -121,10 +127,10 @@ export class NodeLink {
   #lastRequestId = 0;
   #isUnreachable = false;
   #wasEverConnected = false;
-  /** Whether the node forwards the requests of the current connection. */
+  /** Whether the node has been asked to forward this connection's requests to the leader. */
   #isForwarding = false;
   #closed = false;
-  /** Whether the peer had accepted the socket in the last failed connection attempt. */
+  /** Whether the last failed connection attempt got as far as opening the TCP connection. */
   #wasSocketAccepted = false;
   /** The dial that made the current connection. */
   #lastDial: Dialing | null = null;
@@ -134,7 +140,10 @@ export class NodeLink {
    * is still in this set gets the error again, renewing has not helped.
    */
   readonly #typesThatCausedRenewal: Set<ClientRequest["type"]> = new Set();
-  /** The node no longer accepts the connection's credentials, but may accept a new connection's. */
+  /**
+   * True while the link waits to reconnect with renewed credentials, because the node no longer
+   * accepts the current ones. No requests are sent meanwhile.
+   */
   #isRenewingCredentials = false;
 
   constructor(options: LinkOptions) {
@@ -152,7 +161,10 @@ export class NodeLink {
     return this.#isUnreachable;
   }
 
-  /** False for an address that has never worked from here, such as one behind a load balancer. */
+  /**
+   * False if this client has never reached the endpoint, for example because the node is reachable
+   * only through a load balancer.
+   */
   get wasEverConnected(): boolean {
     return this.#wasEverConnected;
   }
@@ -222,7 +234,8 @@ export class NodeLink {
   }
 
   /**
-   * Time since the node last replied to a request of this type, or a large message made progress.
+   * The time since the last sign of progress: either a reply to a request of this type, or the
+   * transfer of part of a large message.
    */
   idleMs(type: ClientRequest["type"]): number {
     const answeredAtMs = this.#answeredAtMs.get(type) ?? Number.NEGATIVE_INFINITY;
@@ -421,6 +434,11 @@ export class NodeLink {
     );
   }
 
+  /**
+   * Updates the fields of the node's hello that identify the cluster's history. `origin` is the id
+   * of the current history. `replaces` lists the ids of earlier histories, from before a restore or
+   * recovery.
+   */
   #updateHello({ origin, epochs, replaces }: HistoryUpdate): void {
     if (this.#nodeHello === null) return;
     // An epoch is a numbered period of leadership. Keep whichever list of epochs is newer, because
@@ -450,7 +468,10 @@ export class NodeLink {
     });
   }
 
-  /** A drain shows that the node is reading, which counts as progress for pending puts. */
+  /**
+   * Called when the send queue has drained. That shows that the node is reading, so pending puts
+   * count as making progress.
+   */
   #onDrain(): void {
     this.#answeredAtMs.set("Put", this.#options.stack.nowMs());
     this.#sendHeldBackWrites();

@@ -11,7 +11,7 @@ import { deniedError, denialCode } from "../security/denial.ts";
 /**
  * Which node a request needs.
  * - `leader`: the leader.
- * - `led`: a node that knows the leader.
+ * - `led`: any node that currently has a leader, so either a follower or the leader itself.
  * - `any`: any node that answers.
  */
 export type NodeRequirement = "leader" | "led" | "any";
@@ -24,9 +24,11 @@ const LONG_POLL_MS = 50;
 
 /**
  * For this long after a search starts, nodes are polled every `FAST_PAUSE_MS`, because an election
- * can take a few hundred ms. Time spent in a long poll counts towards the pause, so a long poll is
- * usually followed by the next one at once. The pause matters mainly for nodes that are down or do
- * not support long polls.
+ * can take a few hundred ms. Afterwards they are polled every `SLOW_PAUSE_MS`.
+ *
+ * After a reply, the interval is measured from when the poll was sent. So a long poll usually uses
+ * up the interval, and the next poll follows at once. The client mainly pauses for nodes that are
+ * down or do not support long polls.
  */
 const FAST_PHASE_MS = 1000;
 const FAST_PAUSE_MS = 10;
@@ -290,9 +292,9 @@ export class NodeSearch {
     if (refusal !== undefined) {
       const message = `${refusal.message}; ${refusal.remedy}`;
       const error = new ConnectionError("helloRefused", endpoint, { message, refusal });
-      // A node without data is rejected as `otherHistory`, because it cannot prove which cluster it
-      // belongs to. That error would mislead, so report the node's status, which says what it is
-      // waiting for.
+      // A node without data cannot prove which cluster it belongs to. The client therefore rejects
+      // the node with `otherHistory`, as if the node held another cluster's data. That error would
+      // mislead, so report the node's status instead, which says what the node is waiting for.
       const hasNoData = (status.waiting ?? null) !== null && refusal.code === "otherHistory";
       this.#logFailure(endpoint, hasNoData ? notLeaderError(status) : error);
       return;

@@ -11,8 +11,8 @@ import {
 } from "@quorate/wire";
 
 /**
- * Why a node does not belong to a client's lineage. A lineage is one cluster's history since its
- * creation, restore or recovery, and is identified by an id called the origin.
+ * Why a node does not belong to the lineage that a client uses. A lineage is one cluster's history
+ * since its creation, restore or recovery. A lineage's unique id is called its origin.
  */
 export interface Mismatch {
   readonly refusal: HelloRefused;
@@ -28,8 +28,10 @@ export interface Mismatch {
 type DataDirectoryIdentity = Pick<Hello, "incarnation" | "bootNumber" | "bootId">;
 
 /**
- * The cluster lineage that a client is pinned to, and how much of it the client has seen. Every
- * node is checked against it before the node is sent a store request (decision 0017).
+ * Protects a client from unknowingly using a cluster that was rebuilt or rolled back. The client is
+ * pinned to the lineage of the first node that it accepts, and remembers how much of that lineage
+ * it has seen. Each node's handshake message (its hello) is checked against this state before the
+ * node is sent a store request (decision 0017).
  */
 export class PinnedLineage {
   /** The highest revision in any reply. No read may return an older one. */
@@ -55,14 +57,15 @@ export class PinnedLineage {
   #epochs: readonly Epoch[] = [];
   readonly #directories = new Map<NodeId, DataDirectoryIdentity>();
   /**
-   * The data directories known to belong to this lineage, as `id/incarnation`. An incarnation is
-   * the random id of a data directory. The set covers each accepted node, and the peers that its
-   * hello lists in `acquaintances`.
+   * The data directories known to belong to this lineage, as `nodeId/incarnation`. An incarnation
+   * is the random id of a data directory. The set holds the directory of each accepted node, and
+   * the peers' directories that the node reported in its hello.
    */
   readonly #knownIncarnations = new Set<string>();
   /**
-   * The nodes whose replies showed that their history has diverged from the client's. Maps each
-   * one's boot id to its last epoch number at that time.
+   * The nodes whose replies showed that their history has diverged from the client's. The key is
+   * the node's boot id, which identifies one run of its process. The value is the node's latest
+   * epoch number at the time of the reply.
    */
   readonly #divergedAtEpoch = new Map<string, number>();
   /**
@@ -220,10 +223,10 @@ export class PinnedLineage {
       // learned the new cluster's origin from another node.
       return mismatch(origin === this.#origin ? "superseded" : "foreign", otherDataMessage(node));
     }
-    // A boot number counts the starts of a data directory, so a decrease suggests a restore. That
-    // can be a false alarm: the client may have talked to a stray process, which ran on a copy of
-    // the directory and was refused by the members. So compare boot numbers only if there are no
-    // epochs.
+    // A boot number counts how often a node has started from a data directory, so a decrease
+    // suggests a restore. That can be a false alarm: the higher number may have come from a stray
+    // process, which ran on a copy of the directory and was refused by the members. So compare boot
+    // numbers only if there are no epochs.
     const hasEpochs = this.#epochs.length > 0 && lastNumberOf(node.epochs) > 0;
     if (hasEpochs || !isEarlierBoot(node, known)) return null;
     return mismatch("superseded", `${from} was restored from a copy of its data`);
@@ -269,7 +272,10 @@ function epochAt(epochs: readonly Epoch[], number: number): Epoch | undefined {
   return epochs[number - (epochs[0]?.number ?? 0)];
 }
 
-/** A data directory counts its boots, which reveals a restore even if the nodes have no epochs. */
+/**
+ * Whether the node has restarted without its boot number increasing. That suggests that its data
+ * directory was restored from a copy, and can be detected even without epochs.
+ */
 function isEarlierBoot(now: DataDirectoryIdentity, before: DataDirectoryIdentity): boolean {
   if (now.bootNumber === null || before.bootNumber === null) return false;
   return now.bootNumber <= before.bootNumber && now.bootId !== before.bootId;

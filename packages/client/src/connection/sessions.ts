@@ -6,19 +6,25 @@ import type { RequestLimits } from "../arguments/options-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { type StartedCall, SharedCall } from "./shared-call.ts";
 
-/** A session that a node opened. */
+/**
+ * The cluster's reply to opening a session. A session lets the cluster recognize a retried write,
+ * and apply it only once.
+ */
 export interface OpenedSession {
   readonly sessionId: number;
   /** The session expires after this long without activity, on the cluster's clock. */
   readonly ttlMs: number;
-  /** Whether the session also deduplicates the commands of a user's state machine. */
+  /**
+   * Whether the session deduplicates commands to a user-supplied state machine, in addition to
+   * key-value writes.
+   */
   readonly deduplicatesCommands?: boolean;
 }
 
 export interface SessionsOptions {
   /**
-   * Opens a session. The call has no timeout of its own: it ends when all the writes that wait for
-   * it have given up.
+   * Sends the request that opens a session. The request has no timeout of its own. It is abandoned
+   * once every write that waits for the session has timed out or been canceled.
    */
   readonly open: () => StartedCall<OpenedSession>;
   /** Sends a keep-alive for the session. */
@@ -28,7 +34,11 @@ export interface SessionsOptions {
   readonly stack: NetworkStack;
 }
 
-/** A write's session and serial number, by which the cluster deduplicates it (Diss. §6.3). */
+/**
+ * A session and a serial number in it, reserved for one write. The cluster deduplicates retries by
+ * this pair (Raft dissertation §6.3). A session has a limited number of slots, so a write may have
+ * to wait for one.
+ */
 export interface WriteSlot {
   readonly session: Session;
   readonly serial: number;
@@ -63,13 +73,13 @@ const EXTRA_OPEN_TIMEOUT_MS = 5000;
 const KEEP_ALIVE_FRACTION = 1 / 3;
 
 /**
- * The sessions of one client. The first write opens one. Extra sessions are opened while writes
- * wait for a slot, and closed when idle. Writes get slots in FIFO order.
+ * The sessions of one client. The first write opens a session. If all slots are taken, extra
+ * sessions are opened, and later closed when idle. Writes get slots in FIFO order.
  */
 export class Sessions {
   /**
-   * Whether sessions also deduplicate the commands of a user's state machine, as the cluster last
-   * reported.
+   * Whether sessions deduplicate commands to a user-supplied state machine, according to the
+   * cluster's latest reply.
    */
   deduplicatesCommands = false;
   readonly #options: SessionsOptions;
@@ -90,10 +100,10 @@ export class Sessions {
   }
 
   /**
-   * Waits for a slot. `limits` returns the write's remaining timeout and its signal.
+   * Waits for a slot. `limits` returns the write's remaining timeout and its abort signal.
    *
-   * @throws RequestError if no session could be opened, all expired meanwhile (`sessionExpired`),
-   *   or the write timed out or was canceled.
+   * @throws RequestError if no session could be opened, if all sessions expired during the wait
+   * (`sessionExpired`), or if the write timed out or was canceled.
    */
   async waitForSlot(limits: () => RequestLimits): Promise<WriteSlot> {
     if (this.#openSessions.length === 0) await this.#startOrJoinOpenCall().wait(limits());
@@ -200,8 +210,8 @@ export class Sessions {
   }
 
   #add({ sessionId, ttlMs, deduplicatesCommands = false }: OpenedSession): void {
-    // The client was closed just after the reply arrived. Do not start keep-alives, which would
-    // throw from their timer.
+    // The client may have been closed just after the reply arrived. In that case do not start the
+    // keep-alive timer, because sending a keep-alive on a closed client would throw.
     if (this.#isClosed) return;
     this.deduplicatesCommands = deduplicatesCommands;
     const session = new Session(sessionId);
@@ -281,6 +291,7 @@ export class Session {
     return { session: this, serial: this.#lastSerial };
   }
 
+  /** The session fields to send with the write that has this serial number. */
   operation(serial: number): SessionOperation {
     return { sessionId: this.sessionId, serial, ackedBelow: this.#ackedBelow };
   }

@@ -1,7 +1,8 @@
 /*
- * A contender for a lock or an election creates the key `name/LEASE-ID`, attached to that lease, as
- * etcd's clients do. Other keys under `name/` are not contenders, such as an application's own keys
- * or those of the lock `name/sub`.
+ * A contender is a client that holds or waits for a lock, or takes part in an election. As in etcd,
+ * each contender creates the key `name/LEASE-ID` and attaches the key to its lease. Other keys
+ * under `name/` are ignored. They may be an application's own keys, or belong to another lock
+ * called `name/sub`.
  */
 import { KEY_MAX_BYTES } from "@quorate/wire";
 import type { ByteSource } from "../arguments/byte-argument.ts";
@@ -13,7 +14,10 @@ import type { Reads } from "../store/reads.ts";
 import type { StoredRecord } from "../values/stored-record.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
-/** The longest name of a lock or election. A key adds a slash and a lease id of up to 16 digits. */
+/**
+ * The maximum length of a lock's or election's name. A contender's key is up to 17 bytes longer: a
+ * slash and a lease id of up to 16 hexadecimal digits.
+ */
 const NAME_MAX_BYTES: number = KEY_MAX_BYTES - 17;
 const KEYS_PER_PAGE = 500;
 /** Matches the leading hexadecimal digits of a key's suffix, up to the 16 that a lease id can have. */
@@ -41,7 +45,10 @@ export class Contenders {
     return this.#prefix.subarray(0, -1);
   }
 
-  /** Covers every key whose suffix starts with a hexadecimal digit. */
+  /**
+   * The key range that contains all contenders: it covers every key in which a hexadecimal digit
+   * follows `name/`.
+   */
   get range(): { readonly from: Uint8Array; readonly to: Uint8Array } {
     return { from: this.keyOf("0"), to: this.keyOf("g") };
   }
@@ -106,7 +113,10 @@ export class Contenders {
   }
 }
 
-/** The character whose code follows that of the last digit: "c" for "1b". */
+/**
+ * Returns the ASCII character that comes after the last character of `digits`. For example, "1b"
+ * gives "c".
+ */
 function successorOfLastDigit(digits: string): string {
   return String.fromCodePoint((digits.codePointAt(digits.length - 1) ?? 0) + 1);
 }

@@ -161,8 +161,8 @@ export class ElectionObserver extends CancellableIterator<StoredRecord> {
   readonly #onDisconnect: (error: RequestError) => void;
   #lastYieldedRevision = 0;
   /**
-   * Whether the first read has succeeded. Before that, a permission error is thrown at once, like
-   * that of any other request. Afterwards it is retried for a while.
+   * Whether the first read has succeeded. Until then, a permission error is thrown at once, as for
+   * any other request. Afterwards, the observer retries for a while before it throws.
    */
   #hasFirstReadSucceeded = false;
   #deniedSinceMs: number | null = null;
@@ -202,9 +202,10 @@ export class ElectionObserver extends CancellableIterator<StoredRecord> {
   }
 
   /**
-   * Yields the current leader's values, and returns when the leader may have changed. `lineage`
-   * stands for the cluster's history as of the observer's start. If a restore or recovery has ended
-   * that history, throws `historyChanged`.
+   * Yields the current leader's values, and returns when the leader may have changed.
+   *
+   * Throws `historyChanged` if the cluster has been restored or recovered since the observer
+   * started. The client reports such an event by setting `lineage.endReason`.
    */
   async *#followCurrentLeader(
     lineage: PinnedLineage,
@@ -237,7 +238,8 @@ export class ElectionObserver extends CancellableIterator<StoredRecord> {
     });
     for await (const { events } of watch) {
       // Return if the leader may have changed: either there was no leader and a candidate has
-      // appeared, or the leader's key has left the election.
+      // appeared, or the leader's key no longer counts as a candidate, for example because the key
+      // was deleted.
       if (events.some(({ kv }) => election.isContender(kv) === (leader === null))) return;
       if (leader === null) continue;
       for (const { kv } of events) {

@@ -61,7 +61,10 @@ class SpareLeases {
     this.#lastReleaseAtMs = this.#calls.context.platform.stack.nowMs();
   }
 
-  /** `ttlMs` is the TTL that was asked for, which the cluster may have raised. */
+  /**
+   * Keeps `lease` for reuse, and revokes it if it is not reused within `REUSE_WINDOW_MS`. `ttlMs`
+   * is the TTL that the client requested; the cluster may have granted a longer one.
+   */
   add(lease: ClientLease, ttlMs: number): void {
     const timer = this.#calls.context.platform.stack.after(REUSE_WINDOW_MS, () => {
       this.#spares.delete(spare);
@@ -100,8 +103,9 @@ export class HolderLease {
   readonly #lease: ClientLease;
   readonly #ttlMs: number;
   /**
-   * Reading `aborted` on the lease's signal has a side effect: it ends a lease whose deadline has
-   * passed. The callback makes reading this controller's signal do the same.
+   * Controls this lock's `signal`. The callback runs whenever that signal's `aborted` is read. The
+   * callback reads the lease's own `aborted` getter, which ends the lease if its deadline has
+   * passed. The lock therefore never appears to be held after its lease has expired.
    */
   readonly #controller: AbortController = expiringAbortController(
     () => void this.#lease.signal.aborted,
@@ -240,8 +244,10 @@ export class HolderLease {
    * Revokes the lease as soon as the cluster is reachable again. A client may give up on a lock
    * during an outage, but its lease survives the outage. Unless the lease is revoked, the client's
    * key stays in the lock's queue and blocks the other waiters.
-   * This request skips the client's check for a restored cluster. So the `historyChanged` error
-   * that reports a restore goes to one of the application's own requests.
+   *
+   * If the cluster was restored from a backup, the client normally fails its next request with
+   * `historyChanged`. This background request is exempt, so that the application sees the error on
+   * one of its own requests.
    */
   async #revokeOnceReachable(): Promise<void> {
     const request = callRequest("LeaseRevoke", {

@@ -1,7 +1,8 @@
 /*
  * etcd's recipe for locks and elections. Each client that wants the lock is a contender, and joins
- * a queue by creating a key. The contender with the oldest key is the holder. In a semaphore with a
- * limit of N, the N oldest contenders are the holders.
+ * a queue by creating a key. The contender with the oldest key is admitted: it becomes the holder
+ * of the lock. A semaphore with a limit of N admits the N oldest contenders, and each of them holds
+ * one permit.
  */
 import type { ClientCalls } from "../connection/client-calls.ts";
 import { JoinedSignal } from "../runtime/joined-signal.ts";
@@ -39,20 +40,27 @@ export interface AcquireOptions {
   readonly kind: "lock" | "leadership" | "permit";
   readonly name: Uint8Array;
   readonly value: Uint8Array;
-  /** For a permit: the semaphore's limit, which is stored as the key's value. */
+  /**
+   * Set only for a semaphore: the maximum number of holders. It is stored as the value of the
+   * contender's key.
+   */
   readonly semaphoreLimit?: number;
   readonly ttlMs: number;
   /** The timeout and abort signal for the wait. */
   readonly limits: RequestLimits;
   /**
-   * Called with each failure that makes the contender start again. If this callback is set, the
-   * lease grant and the put of the contender's key each get a timeout. Without a timeout, those
-   * requests would be retried silently forever, and the callback would see no failure.
+   * Called with each error that makes the contender retry the acquisition from the start. Setting
+   * this callback also adds a timeout to two requests: granting the lease, and creating the
+   * contender's key. Otherwise those requests would be retried silently forever, and the callback
+   * would never be called.
    */
   readonly onRetry?: (error: RequestError) => void;
   /** Called each time the contender's key has been stored. */
   readonly onQueued?: () => void;
-  /** Called when the contender gives up a lease. `revoked` resolves once its key is gone. */
+  /**
+   * Called when a failed attempt gives up its lease. `revoked` resolves once the contender's key is
+   * gone.
+   */
   readonly onAbandoned?: (revoked: Promise<void>) => void;
 }
 
@@ -70,7 +78,10 @@ interface Attempt {
   readonly options: AcquireOptions;
   readonly contenders: Contenders;
   readonly admission: AdmissionRule;
-  /** Its signal aborts when the caller cancels, the time is up, or the lease ends. */
+  /**
+   * The limits for this attempt's requests. `signal` aborts when the caller cancels, the
+   * acquisition times out, or the lease ends.
+   */
   readonly limits: { readonly timeoutMs: number; readonly signal: AbortSignal };
 }
 
@@ -86,10 +97,11 @@ const NON_RETRYABLE_CODES: ReadonlySet<string> = new Set(["canceled", "closed", 
 const KEY_MONITOR_DELAY_MS = 50;
 
 /**
- * Resolves when this client is a holder.
- * A contender must notice if its own key is deleted. At first, the watch opened by `waitInQueue`
- * covers that key. Once that watch no longer covers the key, `onUnwatched` is called, and schedules
- * a separate monitor for the key.
+ * Joins the queue, and resolves when this client has become a holder.
+ *
+ * A contender must notice if its own key is deleted. At first, `waitInQueue` watches that key. When
+ * `waitInQueue` stops watching the key, it calls `onUnwatched`, which schedules a separate watch on
+ * the key.
  */
 export function acquire(deps: ClientDependencies, options: AcquireOptions): Promise<Holder> {
   return contend(deps, options, async (attempt, lease) => {
@@ -233,8 +245,8 @@ function isOutageError(error: unknown, lease: HolderLease | null): error is Requ
 }
 
 /**
- * The error keeps the code of `cause`, so that the caller can distinguish an unreachable cluster
- * from a lock that was never released.
+ * Builds the error for an acquisition that ran out of time. The error keeps the code of `cause`, so
+ * that the caller can distinguish an unreachable cluster from a lock that was never released.
  */
 function acquireTimeoutError(options: AcquireOptions, cause?: RequestError): RequestError {
   const timeoutMessage = `${describeAcquireTarget(options)} was not acquired within ${options.limits.timeoutMs} ms`;

@@ -36,7 +36,7 @@ export interface LockOptions {
  * rejected.
  */
 export interface Lock extends AsyncDisposable {
-  /** The holder's key. */
+  /** The key in the store that represents this client's hold on the lock. */
   readonly key: Uint8Array;
   /**
    * A fencing token that increases with each holder. Send it with every write to the protected
@@ -73,7 +73,7 @@ export async function lock(
   );
 }
 
-/** Null if another contender holds the lock. */
+/** Acquires the lock if it is free. Resolves with null if someone else holds it. */
 export async function tryLock(
   deps: ClientDependencies,
   name: ByteSource,
@@ -123,7 +123,9 @@ export class HeldLock implements Lock {
 
   constructor(holder: Holder) {
     this.#holder = holder;
-    // `key` is an own property, as in release 0.1, so that `{ ...lock }` copies it.
+    // `key` is an own property, as in release 0.1, so that `{ ...lock }` copies it. The key
+    // contains the lease id. Once the application has read the key, later locks must not reuse the
+    // lease, or the released key would reappear.
     Object.defineProperty(this, "key", {
       enumerable: true,
       get: () => exposeKeyAndPreventLeaseReuse(holder),

@@ -20,9 +20,15 @@ import type { Watch, WatchChange } from "../store/watch-options.ts";
 import type { Watches } from "../store/watch.ts";
 import { untilWithdrawn } from "./withdrawal.ts";
 
-/** A client begins to watch all keys this many places before its turn, to be ready in time. */
+/**
+ * A client starts to watch the whole queue shortly before its waiter's turn, so that the watch is
+ * ready in time. This is the margin, in queue positions.
+ */
 const START_FULL_WATCH_PLACES = 4;
-/** A client stops watching all keys if its first waiter is this many places back. */
+/**
+ * A client switches back to watching single keys if its oldest waiter is about this many positions
+ * from its turn.
+ */
 const STOP_FULL_WATCH_PLACES = 32;
 /**
  * A waiter that watches single keys needs one watch per permit of the semaphore. If a semaphore has
@@ -44,6 +50,7 @@ interface WatcherDependencies {
   readonly watches: Pick<Watches, "watch">;
 }
 
+/** A contender's key and token (its `Ticket`), with a callback. */
 interface WatchedTicket extends Ticket {
   /**
    * Called once, when the watcher stops monitoring the contender's own key. That happens when the
@@ -54,7 +61,7 @@ interface WatchedTicket extends Ticket {
 }
 
 interface Waiter extends Ticket {
-  /** Null once it has been called. */
+  /** The callback from {@link WatchedTicket}. It is set to null after it has been called. */
   onUnwatched: WatchedTicket["onUnwatched"] | null;
   /** Whether this waiter has already been checked against the queue. */
   wasChecked: boolean;
@@ -93,9 +100,12 @@ class QueueWatcher {
   readonly #waiters = new Set<Waiter>();
   /** Aborting it ends the current read or watches. If waiters remain, the queue is read again. */
   #watchController: AbortController | null = null;
-  /** The queue, while a watch keeps it current. */
+  /** The local copy of the queue. Null unless the whole queue is being watched. */
   #watchedQueue: WaitQueue | null = null;
-  /** While single keys are watched, the token of the waiter for which they were chosen. Otherwise 0. */
+  /**
+   * While single keys ahead of a waiter are being watched, this is that waiter's token. Otherwise
+   * 0.
+   */
   #singleKeyWaiterToken = 0;
   #isResolveScheduled = false;
   #leaderCheckTimer: StackTimer | null = null;
@@ -188,7 +198,7 @@ class QueueWatcher {
       await this.#followWholeQueue(queue, watch(this.#contenders.range));
       return;
     }
-    // At most `limit` contenders are admitted at a time. So it is enough to watch any `limit`
+    // At most `limit` contenders hold the lock at a time. So it is enough to watch any `limit`
     // contenders ahead of this waiter: its turn cannot come until one of them leaves.
     const ahead = queue.aheadOf(token);
     const end = ahead.length - (this.#hasHeavyUnrelatedTraffic ? 0 : START_FULL_WATCH_PLACES);

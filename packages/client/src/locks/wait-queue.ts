@@ -6,7 +6,11 @@ import type { StoredRecord } from "../values/stored-record.ts";
 import type { WatchChange } from "../store/watch-options.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
-/** How many contenders may hold the lock at once: 1, or a semaphore's limit. */
+/**
+ * How many contenders may hold a lock at once: 1, or a semaphore's limit. A contender is a client
+ * that holds the lock or waits for it. Each contender writes its own key, and contenders get the
+ * lock (are admitted) in the order in which their keys were created.
+ */
 export interface AdmissionRule {
   readonly limit: number;
   /**
@@ -17,7 +21,10 @@ export interface AdmissionRule {
   readonly encodedLimit: string | null;
 }
 
-/** A contender's place in the queue: its key, and that key's create revision as `token`. */
+/**
+ * A contender's place in the queue. `token` is the create revision of the contender's key, so a
+ * lower token is further ahead.
+ */
 export interface Ticket {
   readonly key: Uint8Array;
   readonly token: number;
@@ -31,9 +38,10 @@ interface Contender extends Ticket {
 
 /**
  * The outcome of a wait.
- * - `admitted`: the contender is now a holder.
- * - `gone`: its key is no longer in the queue.
- * - `disagrees`: the semaphore is in use with another limit, or as a lock.
+ * - `admitted`: the contender now holds the lock.
+ * - `gone`: the contender's key is no longer in the queue.
+ * - `disagrees`: another client uses the semaphore's name with a different limit, or for a plain
+ * lock.
  */
 export type WaitResult =
   | { readonly kind: "admitted" | "gone" }
@@ -113,7 +121,7 @@ export class WaitQueue {
     return ahead;
   }
 
-  /** Returns whether a contender has come or gone. */
+  /** Applies one change from a watch. Returns whether any contender joined or left the queue. */
   apply({ revision, events }: WatchChange): boolean {
     this.#revision = revision;
     this.#lastAdmittedToken = null;

@@ -66,9 +66,9 @@ function withoutKeyPrefix({ revision, events }: WatchChange, prefix: KeyPrefix):
 }
 
 /**
- * Sends a namespace's requests: adds the prefix to their keys, and removes it from the replies.
- * Reads, writes, locks and recipes all run unchanged on top of this class, and never see the
- * prefix.
+ * Sends a namespace's requests: adds the prefix to their keys, and removes the prefix from the
+ * replies. Reads, writes and higher-level features such as locks all use this class unchanged, and
+ * never see the prefix.
  */
 class PrefixedCalls implements ClientCalls {
   readonly context: CallContext;

@@ -10,14 +10,17 @@ import { isDenied } from "../security/denial.ts";
 const BACKOFF_MIN_MS = 20;
 const BACKOFF_MAX_MS = 2000;
 /**
- * Before a task's first success, an error normally ends the task. These errors are retried even
- * then. `historyChanged` is not among them, because the caller must learn that the cluster was
- * restored or recovered.
+ * The error codes that are retried even before a task's first success, when any other error ends
+ * the task. `historyChanged` is left out on purpose: the caller must learn that the cluster was
+ * restored from a backup or recovered after losing its quorum.
  */
 const ALWAYS_RETRIED_CODES: ReadonlySet<string> = new Set(["compacted", "leaseNotFound"]);
 
 export interface BackgroundTaskOptions<State> {
-  /** The task's name in error messages, such as `the mirror`. */
+  /**
+   * The task's name in error messages. For example, the task that keeps a local copy of keys is
+   * called "the mirror".
+   */
   readonly taskName: string;
   /**
    * The state to report while the task is not working: before its first success, and after a
@@ -28,7 +31,7 @@ export interface BackgroundTaskOptions<State> {
   readonly onStateChange: (state: State | "closed", error: Error | null) => void;
 }
 
-/** A caller's wait for a condition. */
+/** A condition that a caller waits for with {@link BackgroundTask.wait}. */
 export interface Wait {
   /**
    * Evaluated at each {@link BackgroundTask.recheckWaits}. If it throws, the wait rejects with that
@@ -38,14 +41,17 @@ export interface Wait {
   readonly limits: RequestLimits;
   /** What is awaited, for error messages, such as `revision 7`. */
   readonly goal: string;
-  /** The `outcome` of the RequestError if the wait fails. */
+  /**
+   * If the wait fails, its RequestError has this `outcome`, which tells the caller whether the
+   * operation took effect.
+   */
   readonly outcome: Outcome;
 }
 
 /**
- * Runs the background work that keeps a local mirror of keys, or a service registration, up to
- * date. It restarts the work after each failure, reports its state, and ends when the caller's
- * signal aborts or the client closes.
+ * Runs the background work that keeps a mirror (a local copy of a key range) or a service
+ * registration up to date. The task restarts the work after each failure and reports state changes.
+ * The task ends when the caller's signal aborts or the client closes.
  */
 export class BackgroundTask<State extends string> implements ClientResource {
   readonly #calls: ClientCalls;
@@ -64,7 +70,7 @@ export class BackgroundTask<State extends string> implements ClientResource {
    */
   #deferredNotifications: (() => void)[] | null = [];
 
-  /** @throws RequestError `closed`. */
+  /** @throws RequestError with the code `closed`, if the client has been closed. */
   constructor(calls: ClientCalls, options: BackgroundTaskOptions<State>) {
     this.#calls = calls;
     this.#options = options;
@@ -115,8 +121,8 @@ export class BackgroundTask<State extends string> implements ClientResource {
   reportSuccess(state: State): void {
     this.#consecutiveFailures = 0;
     this.#setStateAndNotify(state, null);
-    // Flush the notifications on a timer, so that the caller first receives its mirror or
-    // registration: promises settle before timers fire.
+    // Delay the `onStateChange` calls with a timer. Promises settle before timers fire, so the
+    // application receives its mirror or registration object before its listener runs.
     if (!this.#hasSucceededOnce) {
       this.#calls.context.platform.stack.soon(() => this.#flushNotifications());
     }
@@ -176,7 +182,7 @@ export class BackgroundTask<State extends string> implements ClientResource {
 
   /**
    * Ends the task.
-   * @param error the reason, or null if the program closed the task itself.
+   * @param error the reason, or null if the application closed the task.
    */
   end(error: Error | null): void {
     if (this.#state === "closed") return;

@@ -132,9 +132,10 @@ function unwrapSchemaResult<Value>(result: SchemaResult<Value>): Value {
 }
 
 /**
- * Checks that a validator function returned the validated value. A type guard returns a boolean
- * instead, and an assertion returns nothing, so both of those results throw. The exception is a
- * boolean that equals the input, because the stored value may itself be a boolean.
+ * A validator function must return the validated value. This check throws if the result is a
+ * boolean or undefined, which suggests that the user passed a type guard or an assertion by
+ * mistake. A boolean that equals the input is allowed, because the stored value may itself be a
+ * boolean.
  */
 function checkValidatorResult<Value>(input: unknown, result: Value): Value {
   if (result !== undefined && (typeof result !== "boolean" || result === input)) return result;

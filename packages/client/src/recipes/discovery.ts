@@ -16,9 +16,10 @@ export interface ServiceInstance<Value = string> {
 }
 
 /**
- * The instances of a service, kept current by a {@link Mirror}. A `for await` loop over it gets the
- * current list, and then a new one whenever an instance joins, leaves or changes its value. A slow
- * loop skips to the latest list.
+ * The instances of a service, kept current by a {@link Mirror} (a local copy of the service's keys,
+ * updated by a watch). A `for await` loop over this object gets the current list, and then a new
+ * list whenever an instance joins, leaves or changes its value. A slow loop skips to the latest
+ * list.
  */
 export interface Discovery<Value = string>
   extends

@@ -235,7 +235,10 @@ export class JsonValues<Value, Input = Value> {
   }
 }
 
-/** Separates `onInvalid` from the options that the read itself validates. */
+/**
+ * Separates `onInvalid` from the other options. Those are passed to the underlying `list` or
+ * `watch`, which validates them.
+ */
 function splitOptions<Options extends OrDefault<InvalidValueOptions>>(
   options: Options,
 ): [OnInvalid, Omit<Options, "onInvalid">] {

@@ -1,11 +1,13 @@
 /*
- * A per-key queue for one client's `update` calls and retried transactions. They take turns, oldest
- * first, so that they do not conflict with each other. The queue is only an optimization: every
- * commit still carries its own conditions, and is correct whenever it is sent.
+ * A per-key queue for one client's `update` calls and retried transactions. The calls take turns,
+ * oldest first, so that they do not conflict with each other. Each call gets an increasing number,
+ * its ticket, which sets the order. Each attempt of a call takes one turn. The queue is only an
+ * optimization: every commit is still conditional, so it is correct no matter when it is sent.
+ *
  * An update does not wait for the previous update to commit. It starts from the value that the
  * previous update is writing, and commits only if the key then has that value. Such a sequence of
  * updates is called a chain. A chain's commits are in flight together, so they share disk syncs.
- * Each still gets its own revision.
+ * Each commit still gets its own revision.
  */
 import type { StackTimer } from "@quorate/wire/net";
 import type { ClientPlatform } from "../runtime/client-platform.ts";
@@ -38,6 +40,7 @@ const PROGRESS_RECORDS_MAX = 1024;
 
 /** The state of the key that an update starts from. */
 export interface BaseState {
+  /** The key's value and metadata, or null if the key does not exist. */
   readonly found: StoredRecord | null;
   /**
    * Null if `found` was read from the store. Otherwise the previous update is still writing
@@ -103,9 +106,10 @@ export class KeyQueue {
   /** Sorted by ticket. */
   readonly #waiters: Waiter[] = [];
   /**
-   * A call's timeout restarts whenever the queue makes progress for it, for example when a call
-   * ahead of it commits. Each record restarts, at `atMs`, the timeouts of all calls whose ticket is
-   * higher than `ticket`. Both fields increase along the array.
+   * When the timeouts of queued calls were restarted. A call should not time out while the queue is
+   * moving, so its timeout restarts when, for example, an earlier call commits. A record means
+   * that, at `atMs`, the timeout restarted for every call with a ticket above `ticket`. The array
+   * is sorted by both fields.
    */
   readonly #progressRecords: { readonly ticket: number; readonly atMs: number }[] = [];
   #lastTicket = 0;
@@ -121,7 +125,7 @@ export class KeyQueue {
     return this.#lastTicket > 1;
   }
 
-  /** Returns the call's ticket. A lower one has priority. */
+  /** Adds a call to the back of the queue and returns its ticket. Lower tickets go first. */
   join(): number {
     this.size += 1;
     return (this.#lastTicket += 1);

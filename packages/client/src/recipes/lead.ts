@@ -86,12 +86,15 @@ class Candidate implements ClientResource {
   readonly #stopController = new AbortController();
   #hasEnteredElection = false;
   /**
-   * When a campaign is abandoned, its lease is revoked in the background. This is the most recent
-   * such revocation.
+   * If the candidate gives up a campaign before winning, the campaign's lease is revoked in the
+   * background. This promise tracks the most recent such revocation.
    */
   #pendingRevocation: Promise<void> | null = null;
 
-  /** @throws RequestError `invalid`, or `closed`. */
+  /**
+   * @throws RequestError with code `invalid` if an option is invalid, or `closed` if the client is
+   * closed.
+   */
   constructor(
     deps: ClientDependencies,
     election: Pick<AcquireOptions, "name" | "value">,

@@ -6,8 +6,9 @@ import type { InvalidEntry, MirrorEntry, MirrorEvent } from "./mirror-types.ts";
 import { shallowFrozenCopy, frozenCopy, readOnlyRecord } from "./read-only.ts";
 
 /**
- * A key with its decoded value or its validation error. A row is frozen, and is replaced when its
- * key changes, so an unchanged key keeps the same object.
+ * A mirror is a client's local copy of a range of keys. A row holds one of those keys, with its
+ * decoded value or its validation error. Rows are immutable: each write to a key creates a new row,
+ * and an unchanged key keeps the same row object.
  */
 export type Row<Value> = MirrorEntry<Value> | InvalidEntry;
 
@@ -22,6 +23,10 @@ type Update<Value> = ReadonlyMap<string, Row<Value> | undefined>;
  * see one complete revision.
  */
 export class MirrorTable<Value> {
+  /**
+   * One buffer for each reader that follows the table's changes. Every change is recorded in all
+   * buffers.
+   */
   readonly unreadChanges: Set<UnreadChanges<Value>> = new Set();
   readonly #decode: Decoder<Value>;
   readonly #rows = new Map<string, Row<Value>>();
@@ -98,8 +103,8 @@ export class MirrorTable<Value> {
 }
 
 /**
- * The changes to a table that one reader has not read yet. For each key it keeps only the original
- * row and the latest row.
+ * The changes to a table that one reader has not read yet. For each changed key, only two rows are
+ * kept: the row at the previous read, and the latest row.
  */
 export class UnreadChanges<Value> {
   /** Whether the cluster was rebuilt, restored or recovered since the last read. */

@@ -3,7 +3,8 @@ import type { StoredRecord } from "../values/stored-record.ts";
 import type { InvalidValueError, Validator } from "./decoder.ts";
 
 /**
- * - `current`: a node sends the changes as they happen, and the local copy is at most 6 s old.
+ * The state of a {@link Mirror}, which is a local copy of a set of keys.
+ * - `current`: a node sends the changes as they happen, and the copy is at most 6 s old.
  * - `disconnected`: the copy may be outdated. The mirror is reconnecting, is catching up, or was
  * denied access.
  * - `closed`: the copy is no longer updated.
@@ -45,21 +46,24 @@ export interface InvalidEntry {
   readonly record: StoredRecord;
 }
 
-/** What became of one key. `previous` is undefined if the key was absent or invalid. */
+/**
+ * A change to one key. `previous` is the key's old value, or undefined if the key was absent or its
+ * value was invalid.
+ */
 export type MirrorEvent<Value> = { readonly previous: Value | undefined } & (
   | ({ readonly type: "put" } & MirrorEntry<Value>)
   | ({ readonly type: "invalid" } & InvalidEntry)
   | { readonly type: "delete"; readonly key: string }
 );
 
-/** The difference between two states of a mirror. */
+/** The difference between a mirror's contents at two points in time. */
 export interface MirrorChange<Value> {
-  /** The revision of the later state. */
+  /** The mirror's revision after the change. */
   readonly revision: number;
   /** At most one for each key, in key order. */
   readonly events: readonly MirrorEvent<Value>[];
   /**
-   * Whether the cluster was rebuilt or restored between the two states. If so, earlier revisions
+   * Whether the cluster was rebuilt or restored since the previous change. If so, earlier revisions
    * cannot be compared with the new ones.
    */
   readonly historyChanged: boolean;
@@ -130,6 +134,6 @@ export interface Mirror<Value = StoredRecord> extends AsyncDisposable {
     revision: number,
     options?: { readonly timeoutMs?: number; readonly signal?: AbortSignal },
   ): Promise<void>;
-  /** Stops following the store. The last state stays readable. */
+  /** Stops updating the copy. Its contents stay readable. */
   close(): Promise<void>;
 }

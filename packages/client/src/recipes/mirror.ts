@@ -41,8 +41,8 @@ import type { OrDefault } from "../arguments/or-default.ts";
 
 const MIRROR_OPTIONS = [...CANCELLATION_OPTION_NAMES, "json", "onStateChange"];
 /**
- * The timeout for opening the watch. It is needed because a watch that cannot connect at all
- * reports no error.
+ * How long the watch may take to open before the mirror reports itself as disconnected. A watch
+ * that has never connected reports no error of its own.
  */
 const WATCH_OPEN_TIMEOUT_MS = 1000;
 /** As in etcd, this range end means that the range has no upper bound. */
@@ -91,8 +91,8 @@ export class LiveMirror<Value> implements Mirror<Value> {
    */
   #lineage: PinnedLineage | null = null;
   /**
-   * The revision that the mirror must reach to have caught up with its node. Infinity while it is
-   * not connected.
+   * The mirror has caught up with the node that serves its watch once the mirror reaches this
+   * revision. Infinity after the watch disconnects, and before the first load.
    */
   #catchUpRevision = Infinity;
 
@@ -242,8 +242,8 @@ export class LiveMirror<Value> implements Mirror<Value> {
     this.#catchUpRevision = 0;
     this.#age.recordLoad(lineage, readStartedAt);
     this.#revision = records.revision;
-    // The first load always resolves `start`, even if it took so long that the data is no longer
-    // current.
+    // Reporting success makes `start()` resolve. Always report it after the first load, even if
+    // loading took longer than `FRESHNESS_LIMIT_MS`.
     if (!this.#task.hasSucceededOnce) this.#task.reportSuccess("current");
     this.#updateState();
     this.#task.recheckWaits();
@@ -326,7 +326,7 @@ function throwIfLineageEnded({ endReason }: PinnedLineage): void {
   if (endReason !== null) throw historyChangedError(endReason);
 }
 
-/** The parts of a mirror that its age depends on. */
+/** The callbacks through which {@link MirrorAge} reads a mirror's revision and updates its state. */
 interface AgeSource {
   revision(): number;
   /** Called when the age may have crossed {@link FRESHNESS_LIMIT_MS}, in either direction. */
@@ -353,8 +353,8 @@ class MirrorAge {
   }
 
   /**
-   * The age is computed on each read, because after a process pause the program may read it before
-   * any timer has fired.
+   * The age in milliseconds. It is computed on each access, not by a timer: after a process pause,
+   * the program may ask for the age before any timer has fired.
    */
   get ms(): number {
     const previousUpToDateAt = this.#lastUpToDateAt;

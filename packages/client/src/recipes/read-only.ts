@@ -1,6 +1,7 @@
 /*
- * A mirror is a local copy of keys. It gives the same values to all of its readers, so no reader
- * may be able to modify a value.
+ * Helpers that make values read-only, for the client's mirror. A mirror is a local copy of a range
+ * of keys. All of its readers share the same objects, so a change by one reader would affect the
+ * others.
  */
 import { inspect, types } from "node:util";
 import type { LeaseId } from "@quorate/wire";
@@ -31,7 +32,10 @@ class ReadOnlyRecord implements StoredRecord {
   #key: Uint8Array | null = null;
   #value: Uint8Array | null = null;
 
-  /** Own, enumerable properties, so that the record is printed and cloned like any other. */
+  /**
+   * These getters are defined on each instance as enumerable properties, so that printing or
+   * cloning the record includes `key` and `value`.
+   */
   static readonly #KEY_AND_VALUE_GETTERS: PropertyDescriptorMap = {
     key: {
       enumerable: true,
@@ -182,7 +186,7 @@ function copyBytes(bytes: ArrayBufferView | ArrayBuffer): unknown {
   return Buffer.isBuffer(bytes) ? Buffer.from(bytes) : structuredClone(bytes);
 }
 
-/** The methods that change an object although it is frozen. */
+/** The names of the methods that can still modify `object` after `Object.freeze`. */
 function mutatorsOf(object: object): readonly string[] {
   if (types.isMap(object)) return ["set", "delete", "clear"];
   if (types.isSet(object)) return ["add", "delete", "clear"];

@@ -133,13 +133,13 @@ class LiveRegistration implements Registration {
    */
   readonly #ownLeases = new Set<LeaseId>();
   /**
-   * The cluster's lineage when this instance last owned the key. A lineage is one unbroken history
-   * of the cluster's data: each restore or recovery starts a new lineage. Null until the first
-   * registration.
+   * Identifies the history of the cluster in which this instance last owned the key. Each restore
+   * or recovery starts a new history (a new lineage), so comparing this with the current one
+   * detects a restore. Null until the first registration.
    */
   #lastOwnedLineage: PinnedLineage | null = null;
   #isSuperseded = false;
-  /** Ends the wait for a change of the key. */
+  /** Aborting this signal interrupts `#untilChanged`, which waits for the key to change. */
   #cancelWaitSignal: JoinedSignal | null = null;
 
   constructor(
@@ -221,8 +221,8 @@ class LiveRegistration implements Registration {
     const { calls, leases } = this.#deps;
     calls.limitsOf(new PassedOptions(options, CANCELLATION_OPTION_NAMES));
     this.#task.end(null);
-    // Revoking is safe: a successor's key has a different lease, and our own in-flight writes fail
-    // once their lease is gone.
+    // Revoking is safe. If another process has registered the same id, the key is attached to that
+    // process's lease, and is not deleted. Our own in-flight writes fail once their lease is gone.
     const revoke = async (id: LeaseId): Promise<void> => {
       await leases.revoke(id, options);
       this.#ownLeases.delete(id);
@@ -276,10 +276,12 @@ class LiveRegistration implements Registration {
   }
 
   /**
-   * Whether another process owns the key, and this registration must leave it alone. A registration
-   * takes over another process's key only when it first registers, so two live processes never
-   * fight over it. The exception is a cluster restore, which can bring back the key of a dead
-   * process. The registration that owned the key just before the restore then takes it back.
+   * Whether another process owns the key, so that this registration must not overwrite it. A
+   * registration overwrites another process's key only in two cases, so two live processes never
+   * keep overwriting each other:
+   * - It is registering for the first time.
+   * - The cluster was restored, and this registration owned the key just before. The restore may
+   * have brought back the key of a dead process.
    */
   #isSupersededBy({ lease }: StoredRecord, lineage: PinnedLineage): boolean {
     if (lease === null || this.#ownLeases.has(lease)) return false;

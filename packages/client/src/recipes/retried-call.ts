@@ -18,31 +18,33 @@ import { rethrowToCaller } from "../runtime/caller-stack.ts";
 export const TRANSACT_OPTIONS: readonly string[] = [...CANCELLATION_OPTION_NAMES, "maxAttempts"];
 
 /**
- * The final fraction of a call's timeout, in which no attempt should run. The margin avoids timing
- * out during a commit, which would leave the call's outcome `unknown`.
+ * The fraction of a call's timeout that is kept as a safety margin before the deadline. A call
+ * gives up instead of retrying within the margin, because a timeout during a commit would leave the
+ * outcome `unknown`.
  */
 const DEADLINE_MARGIN_FRACTION = 0.1;
 /**
- * A client's calls that contend for the same key take turns in a queue. If the application's
- * callback runs for longer than this, later calls may overtake its call. A retry gets extra time:
- * twice the callback's previous duration.
+ * How long a call may hold up the others. Within one client, `transact` and `update` calls that
+ * contend for a key take turns in a queue. If the application's callback runs for longer than this
+ * limit, the next call in the queue may start. On a retry, the limit is raised by twice the
+ * callback's previous duration.
  */
 const OVERTAKE_AFTER_MS = 100;
 /**
  * A call moves to the back of the queue once this many of its retries have ended in a conflict.
- * From then on, its callback gets no extra time.
+ * From then on, {@link OVERTAKE_AFTER_MS} is no longer raised for its retries.
  */
 const CONFLICTS_BEFORE_DEMOTION = 3;
 /**
- * A retry normally restarts a call's default timeout. After this many consecutive conflicts it no
- * longer does, and the call counts as starving. The limit is high because busy clients that compete
- * for a key take turns at winning, so a long series of conflicts is normal.
+ * A call is starving after this many consecutive conflicts. A retry normally restarts the default
+ * timeout, but a starving call's retry does not, so that the call eventually fails. The limit is
+ * high because a long series of conflicts is normal when busy clients compete for a key.
  */
 const STARVING_AFTER_CONFLICTS = 100;
 
 /**
- * The queues by client context and key. All namespaces of a client have the same context, and so
- * share queues.
+ * Each client's queues, one per key. A client is identified by its `context` object, which all its
+ * namespaces share, so they share the queues too.
  */
 const QUEUES = new WeakMap<object, Map<string, KeyQueue>>();
 
@@ -72,9 +74,9 @@ interface QueuePosition {
   /** The call's number in the queue. Lower tickets go first. */
   ticket: number;
   /**
-   * The ticket used for the timeout, which restarts whenever a call ahead of this ticket makes
-   * progress. It normally equals `ticket`. When a starving call moves to the back of the queue,
-   * only `ticket` changes, so that the call eventually times out.
+   * The call's timeout restarts whenever a call with a lower ticket than this one makes progress.
+   * It normally equals `ticket`. A starving call keeps the old value when it moves to the back of
+   * the queue. Otherwise the calls that overtake it would restart its timeout forever.
    */
   deadlineTicket: number;
   readonly key: Uint8Array;
@@ -101,9 +103,9 @@ export class RetriedCall {
   #turn: Turn | null = null;
   #lastConflict: Conflict | null = null;
   /**
-   * The number of retries that ended in a conflict. An update may start from the uncommitted value
-   * of the previous call in the queue, so that its success depends on that call. Such a retry is
-   * counted only if its callback was slow.
+   * The number of retries that ended in a conflict. One kind of retry is left out: an update with a
+   * fast callback that started from the previous call's uncommitted value. Its conflict may only
+   * mean that the previous call failed.
    */
   #conflictedRetries = 0;
   #lastCallbackDurationMs = 0;
@@ -146,8 +148,9 @@ export class RetriedCall {
   }
 
   /**
-   * Counts a reply from the cluster as queue progress. That restarts the timeout, so one slow
-   * request does not use up the next one's time.
+   * Records that the cluster replied. If calls have contended for the key and this call is not
+   * starving, restarts the default timeout of this call and those behind it. One slow request then
+   * does not use up the time of the next request.
    */
   recordReply(): void {
     if (this.#position === null) return;
@@ -163,7 +166,8 @@ export class RetriedCall {
   /**
    * Repeats `attempt` until it has no conflict.
    *
-   * @param key the key of an update. A transaction joins a queue only at its first conflict.
+   * @param key for `update`, the key whose queue to join at once. Null for `transact`, which joins
+   * a queue only at its first conflict.
    */
   async run<Result>(key: Uint8Array | null, attempt: Attempt<Result>): Promise<Result> {
     try {
@@ -241,8 +245,8 @@ export class RetriedCall {
     return (
       this.#conflictedRetries > STARVING_AFTER_CONFLICTS ||
       conflictsSinceCommit > STARVING_AFTER_CONFLICTS + CONFLICTS_BEFORE_DEMOTION * size ||
-      // A call with a slow callback is likely to conflict every time, and its caller should learn
-      // that soon.
+      // Also treat a call as starving once its callback runs add up to a whole timeout. Such a slow
+      // callback is likely to conflict every time, so the call should fail early.
       (this.#conflictedRetries + 1) * this.#lastCallbackDurationMs >=
         effectiveTimeoutMs(this.#limits)
     );
@@ -255,15 +259,16 @@ export class RetriedCall {
 
   #handleFailure(error: unknown): unknown {
     if (!this.#wouldEndNearDeadline(0)) {
-      // The call got an answer, so the queue is not stuck.
+      // The call failed well before its deadline, so the queue is not stuck. Restart the timeouts
+      // of the calls behind it, unless it was aborted or gave up because of conflicts.
       const hasStarved = error instanceof RequestError && error.code === "conflict";
       if (this.#turn !== null && !this.signal.aborted && !hasStarved) {
         this.#position?.queue.recordProgress(this.#position.ticket);
       }
       return error;
     }
-    // Report a timeout after conflicts as a conflict: the earlier attempts used up the last
-    // attempt's time.
+    // If the call timed out after earlier conflicts, report the conflict as the error. Retrying is
+    // what used up the time.
     if (this.#lastConflict === null || !isOutOfTime(error)) return error;
     return this.#gaveUpError(this.#lastConflict, "timeoutMs", { cause: error });
   }
@@ -328,7 +333,11 @@ export class RetriedCall {
   }
 }
 
-/** A queue exists only while it has calls. @throws RequestError `tooLarge`. */
+/**
+ * Adds a call to the queue for `key`. The queue is created on demand, and deleted when its last
+ * call leaves.
+ * @throws RequestError `tooLarge`.
+ */
 function joinQueue(calls: ClientCalls, key: Uint8Array): QueuePosition {
   const name = Buffer.from(storedKey(calls, key)).toString("latin1");
   const queues = QUEUES.get(calls.context) ?? new Map<string, KeyQueue>();

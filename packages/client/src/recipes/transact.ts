@@ -34,17 +34,20 @@ const TXN_OPERATIONS_MAX: number = LIMITS.longTransactionOperations.value;
 const PUT_OPTIONS = ["lease", "ignoreLease", "ttlMs"];
 const PUT_OPTION_RULES = [...COMMON_PUT_RULES, ...UNCONDITIONAL_WRITE_RULES];
 /**
- * The size of the largest commit that includes probes. Probes are extra reads in the commit's
- * failure branch, which show which keys conflicted. They repeat the key of every condition, so a
- * larger commit leaves them out.
+ * A commit normally has extra reads (probes) in its failure branch, to find out which keys
+ * conflicted. The probes repeat the key of every condition, which makes the request bigger. A
+ * commit above this size is sent without them.
  */
 const PROBED_COMMIT_MAX_BYTES: number = ENTRY_DATA_MAX_BYTES / 4;
 
 export interface TransactOptions {
   /**
-   * Timeout in ms for all attempts together, including the time that the function takes. Default:
-   * the client's `timeoutMs`. A client queues calls that contend for the same key. If you do not
-   * set this option, the timeout restarts each time the call moves up in that queue.
+   * Timeout in ms for all attempts together, including the time that your function takes. Default:
+   * the client's `timeoutMs`.
+   *
+   * When several calls on one client contend for the same key, they wait in a queue. The default
+   * timeout restarts each time the call moves up in that queue. A timeout that you set here does
+   * not restart.
    */
   readonly timeoutMs?: number;
   /** The maximum number of times that the function runs. Default: as many as the timeout allows. */
@@ -75,8 +78,9 @@ export interface Tx {
   /** Reads a key. The transaction conflicts if the key is then created, changed or deleted. */
   get(key: ByteSource): Promise<{ readonly found: StoredRecord | null }>;
   /**
-   * Reads a set of keys, in key order. The transaction conflicts with any change to the set, except
-   * to keys that `limit` cut off.
+   * Reads a set of keys, in key order. The transaction conflicts if a key in the set is then
+   * created, changed or deleted. If `limit` truncates the result, the keys beyond the limit cause
+   * no conflict.
    */
   list(
     keys: Keys,
@@ -122,8 +126,9 @@ async function runOnce<Result>(
     ttlsMs,
     call.remainingLimits(),
     (leaseForTtl, limits) => {
-      // The signal aborts if the cluster was restored or recovered. The revisions in the conditions
-      // could then refer to other values.
+      // The signal aborts if the cluster was restored from a backup, or recovered after losing its
+      // quorum. Do not commit then: such a cluster reuses revision numbers, so the conditions could
+      // match values that this attempt never read.
       call.signal.throwIfAborted();
       return writes
         .txn(tx.buildCommit(leaseForTtl), toRequestOptions(limits))

@@ -28,6 +28,7 @@ interface Dependency {
   readonly isExistingSingleKey: boolean;
 }
 
+/** A read that runs if the commit's conditions fail, to find out which key changed. */
 type ConflictProbe = ReturnType<typeof list>;
 
 /**
@@ -155,8 +156,9 @@ export class TxReads {
   }
 
   /**
-   * Reads a range page by page. Only the read that chooses the revision must be linearizable: all
-   * nodes hold the same data at a given revision.
+   * Reads a range page by page. Only the transaction's first request must be linearizable, because
+   * it determines the snapshot's revision. Later requests may be stale reads, because all nodes
+   * hold the same data at a given revision.
    */
   async #readPages(
     range: KeyRange,

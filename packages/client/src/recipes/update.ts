@@ -11,8 +11,9 @@ import { Conflict, RetriedCall } from "./retried-call.ts";
 import { uncommittedRecord, type Expiry, expiryOptions } from "./transact.ts";
 
 /**
- * Computes the bytes to store and the call's result from the key's current record, `found`. It must
- * use only the record's key and value, because a record that is not yet committed has no revisions.
+ * Takes the key's current record, and computes the bytes to store and the call's result. The
+ * function must use only the record's key and value, because a record that is not yet committed has
+ * no revisions.
  */
 type ComputeNewValue<Result> = (
   found: StoredRecord | null,
@@ -23,7 +24,7 @@ interface UpdateContext<Result> {
   readonly call: RetriedCall;
   readonly key: Uint8Array;
   readonly change: ComputeNewValue<Result>;
-  /** Null: the key keeps its lease. */
+  /** The TTL or lease for the new value. If null, the key keeps its current lease. */
   readonly expiry: Expiry | null;
 }
 

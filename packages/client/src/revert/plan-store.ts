@@ -7,7 +7,7 @@ import type { RevertAction, RevertStep } from "./revert-types.ts";
  * step carries the old value, so that it can run even after that revision is compacted.
  */
 export interface PlannedStep extends RevertStep {
-  /** The value to put. Empty for the other actions. */
+  /** The old value to write back. Empty if the step does not write a value. */
   readonly value: Uint8Array;
   /** The key's modRevision when the revert was planned, or 0 if the key did not exist then. */
   readonly modRevision: number;
@@ -15,7 +15,10 @@ export interface PlannedStep extends RevertStep {
 
 type EncodedStep = Omit<PlannedStep, "key" | "value"> & Readonly<Record<"key" | "value", string>>;
 
-/** A block of encoded steps: either the lines themselves, or their position in the temporary file. */
+/**
+ * A block of steps, encoded as one line of JSON each. It is either the text itself, or the text's
+ * location in the temporary file.
+ */
 type Block = string | { readonly position: number; readonly sizeBytes: number };
 
 interface StepGroup {
@@ -62,7 +65,10 @@ export class PlanStore {
     group.partialBlock = "";
   }
 
-  /** The steps of each action in turn, in the order in which they were added. */
+  /**
+   * Yields the steps for the first of `actions`, then those for the second, and so on. The steps of
+   * one action keep the order in which they were added.
+   */
   *steps(...actions: readonly RevertAction[]): Generator<PlannedStep> {
     for (const { blocks, partialBlock } of actions.flatMap(
       (action) => this.#groupsByAction.get(action) ?? [],

@@ -1,7 +1,8 @@
 /*
- * A revert restores keys to their values at an earlier revision. It first copies all the old values
- * that it needs into a plan, and only then writes. Reading them later would be unsafe: that
- * revision may be compacted while the user confirms, or while the writes run.
+ * A revert restores keys to their values at an earlier revision. It first builds a plan with one
+ * step per key that differs: create, change, delete or skip. The plan holds a copy of every old
+ * value that is needed. Reading those values later would be unsafe, because the earlier revision
+ * may be compacted while the user confirms, or while the writes run.
  */
 import { isDate } from "node:util/types";
 import type { KeyRecord, LeaseId } from "@quorate/wire";
@@ -35,6 +36,7 @@ import type { RecordStream } from "../store/range-reader.ts";
 const OPTION_NAMES = [...CANCELLATION_OPTION_NAMES, "toRevision", "to", "confirm", "onProgress"];
 const END_OF_TIME = new Date(8.64e15);
 
+/** The most failed keys that the result lists. Further failures are only counted. */
 const LISTED_FAILURES_MAX = 1000;
 
 /**
@@ -310,7 +312,8 @@ async function* differences(
 
 function planStep(key: Uint8Array, oldRecord?: KeyRecord, currentRecord?: KeyRecord): PlannedStep {
   const { value = NO_VALUE, lease = null } = oldRecord ?? {};
-  // Skip a key that has a new lease: it may be a lock, whose holder would not notice losing it.
+  // Skip a key whose current lease differs from its old one. The key may be a lock, and the lock's
+  // holder would not notice if the revert took the lock away.
   if (
     currentRecord !== undefined &&
     currentRecord.lease !== null &&

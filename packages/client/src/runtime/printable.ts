@@ -6,9 +6,9 @@ import { visibleText } from "@quorate/wire/text";
 /** How many bytes of a binary value are printed: as many as Node prints of a Buffer. */
 const SHOWN_BYTES = 50;
 /**
- * How many levels of nesting `console.log` shows. Only the results of nested transactions go
- * deeper. They are still shown in full, because each nested result is formatted separately, with
- * this depth.
+ * How many levels of nesting `console.log` shows. Results of nested transactions can be deeper than
+ * this, but are not cut off: each nested result has its own formatter, which counts the depth from
+ * zero again.
  */
 const SHOWN_DEPTH = 4;
 

@@ -66,8 +66,8 @@ export interface Attempt {
  * and locks are invalid. The client continues with the cluster's new data.
  * - `mixedClusters`: the endpoints lead to different clusters, so the client uses none of them.
  * - `invalidValue`: a stored value is not JSON, or its validator rejected it.
- * - `untrustedNode`: the client's credentials do not trust the nodes' certificates, or the nodes
- * have no certificates.
+ * - `untrustedNode`: the client does not trust the nodes' TLS certificates, or the nodes have no
+ * certificates.
  */
 export type ClientErrorCode =
   | RequestErrorCode

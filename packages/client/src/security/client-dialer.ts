@@ -158,6 +158,7 @@ class Login implements Dialing {
     return this.#result.promise;
   }
 
+  /** Whether the TCP connection was accepted. The login may still be pending. */
   isAccepted(): boolean {
     return this.#dialing.isAccepted();
   }
@@ -226,6 +227,7 @@ class Login implements Dialing {
   }
 
   #error(kind: ConnectionError["kind"], message: string): ConnectionError {
+    /** A login can time out only after the node has accepted the TCP connection. */
     const accepted = kind === "timeout";
     return new ConnectionError(kind, this.#options.address, { message, accepted });
   }

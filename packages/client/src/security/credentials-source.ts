@@ -12,7 +12,10 @@ import { validatePemCredentials, parsePemCredentials } from "./pem-credentials.t
 
 const FILE_MAX_BYTES: number = 1024 * 1024;
 const PATH_MAX_LENGTH = 400;
-/** A path starts with a root or a dot, or ends with a file extension. An encoded key does neither. */
+/**
+ * Matches text that looks like a file path: it starts with `/`, `.`, `~` or a drive letter, or ends
+ * with a file extension. Other text may be a secret, such as a base64-encoded private key.
+ */
 const PATH_PATTERN = /^(?:[/.~]|[a-z]:\\)|\.[a-z]{2,5}\s*$/iu;
 
 const FILE_PROBLEMS: Readonly<Record<string, string>> = {
@@ -32,7 +35,7 @@ export class CredentialsSource {
   #fingerprint: string | null;
   #current: Credentials;
 
-  /** @throws RequestError `invalid` if `read` does. */
+  /** @throws RequestError `invalid` if `read` throws that error. */
   constructor(read: () => Credentials, paths: readonly string[] = []) {
     this.#read = read;
     this.#paths = paths;
@@ -79,7 +82,10 @@ function toAbsolutePath(path: string): string {
   return process.getBuiltinModule("node:path").resolve(expandTilde(path));
 }
 
-/** The source for the option `credentials`. @throws RequestError `invalid`. */
+/**
+ * Creates a `CredentialsSource` from the client's `credentials` option. @throws RequestError
+ * `invalid`.
+ */
 export function createCredentialsSource(optionValue: unknown): CredentialsSource {
   if (typeof optionValue === "object" && optionValue !== null && "href" in optionValue) {
     throw credentialsError("credentials", "expected a path, not a URL; pass fileURLToPath(url)");
@@ -87,9 +93,10 @@ export function createCredentialsSource(optionValue: unknown): CredentialsSource
   if (typeof optionValue === "string" && !isFileContents(optionValue)) {
     if (optionValue.trim() === "") throw credentialsError("credentials", "the path is empty");
     const path = toAbsolutePath(optionValue.trim());
-    // `optionValue` may be a secret that was passed by mistake. Error messages show a value only if
-    // it looks like a path. `path` always does, because it is absolute, so it could leak the
-    // secret. Use `path` only if the file exists or `optionValue` itself looks like a path.
+    // `optionValue` may be a secret that was passed by mistake, so error messages hide any value
+    // that does not look like a path. But a secret that has been made absolute does look like a
+    // path, and would be printed. So pass the absolute `path` only if the file exists or
+    // `optionValue` already looks like a path.
     return new CredentialsSource(
       () =>
         readCredentials(existsSync(path) || PATH_PATTERN.test(optionValue) ? path : optionValue),
@@ -115,7 +122,7 @@ function decodePem({ buffer, byteOffset, byteLength }: ArrayBufferView, source: 
 
 const TLS_FIELDS = ["ca", "cert", "key"];
 
-/** The source for the option `tls`. @throws RequestError `invalid`. */
+/** Creates a `CredentialsSource` from the client's `tls` option. @throws RequestError `invalid`. */
 export function createTlsSource(optionValue: unknown): CredentialsSource {
   const fields = (typeof optionValue === "object" ? { ...optionValue } : {}) as Record<
     string,
@@ -179,10 +186,11 @@ function createPemReader(part: unknown, name: string, paths: string[]): () => st
 }
 
 /**
- * Parses a credentials file, a cluster key, or a PEM file with CA certificates and optionally a
- * client's certificate and key.
+ * Parses a credentials file, a cluster key (the certificate and private key of the cluster's CA),
+ * or a PEM file with CA certificates and optionally a client's certificate and key.
  *
- * @param source names the credentials in errors, which never quote their contents.
+ * @param source What error messages call the credentials, such as a file name. Error messages never
+ * quote the contents.
  * @throws RequestError `invalid`.
  */
 export function parseCredentials(
@@ -232,7 +240,7 @@ function describePath(path: string): string {
     : "the given path (not shown, in case it is a secret)";
 }
 
-/** Expands a `~` that no shell has expanded. */
+/** Replaces a leading `~` with the home directory, for paths that did not pass through a shell. */
 function expandTilde(path: string): string {
   return expandHome(path, () => process.getBuiltinModule("node:os").homedir(), existsSync);
 }

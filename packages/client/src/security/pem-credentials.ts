@@ -10,7 +10,10 @@ import {
 import { parseIdentityUri } from "@quorate/wire";
 import { type Credentials, createCredentials, credentialsError } from "./credentials.ts";
 
-/** Loaded on first use: a plaintext client does not need it, and it loads slowly. */
+/**
+ * Loads `node:crypto` on first use. The module is slow to load, and a client without TLS does not
+ * need it.
+ */
 const crypto = (): typeof import("node:crypto") => process.getBuiltinModule("node:crypto");
 
 function requirePemBlocks(text: string, label: string, source: string): string[] {
@@ -43,7 +46,10 @@ function parsePrivateKeys(text: string, source: string): { pem: string; key: Key
   });
 }
 
-/** The cluster and the kind of identity that a certificate claims, if it claims one. */
+/**
+ * Parses the certificate's `quorate://` URI, which names a cluster and the certificate's holder.
+ * Returns null if there is no such URI. The certificate is not verified.
+ */
 function claimedIdentity({ subjectAltName }: X509Certificate): ReturnType<typeof parseIdentityUri> {
   const uri = /(?:^|, )URI:(quorate:\/\/[^,]*)/u.exec(subjectAltName ?? "")?.[1];
   return uri === undefined ? null : parseIdentityUri(uri);
@@ -115,7 +121,9 @@ export function isClusterKey({ ca, key = "" }: Credentials): boolean {
 }
 
 /**
- * Finds the mistakes that TLS would report obscurely, or only at the first connection.
+ * Checks that the certificates and the private key can be parsed, and that the key matches the
+ * client's certificate. Otherwise these mistakes would show up as obscure TLS errors, or only at
+ * the first connection.
  *
  * @throws RequestError `invalid`.
  */

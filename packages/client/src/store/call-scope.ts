@@ -16,9 +16,10 @@ import { RequestError } from "../runtime/request-error.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
 
 /**
- * Applies a call's timeout and cancellation to waits other than requests, such as a sleep or a
- * user's callback. The scope ends at the timeout, when the caller's signal aborts, when the client
- * closes, or when the cluster is restored or recovered.
+ * The timeout and cancellation of one call to a client method. Besides sending requests, the method
+ * may sleep or wait for a user's callback. This scope interrupts that waiting when the timeout
+ * expires, the caller's signal aborts, the client closes, or the cluster is restored from a backup
+ * or recovered after losing its quorum.
  */
 export class CallScope implements ClientResource {
   /**
@@ -34,8 +35,8 @@ export class CallScope implements ClientResource {
   readonly #endAsCanceled: () => void;
 
   /**
-   * @param subject names the call in errors: "the transaction".
-   * @throws RequestError `closed`.
+   * @param subject what error messages call the operation, such as "the transaction".
+   * @throws RequestError with the code `closed` if the client is closed.
    */
   constructor(calls: ClientCalls, limits: RequestLimits, subject: string) {
     const { stack } = calls.context.platform;
@@ -54,7 +55,7 @@ export class CallScope implements ClientResource {
     if (this.#callerSignal?.aborted === true) this.#endAsCanceled();
   }
 
-  /** Aborts with a RequestError whose outcome is `notApplied`. */
+  /** Aborts when the scope ends. The abort reason is a RequestError whose outcome is `notApplied`. */
   get signal(): AbortSignal {
     return this.#abortController.signal;
   }

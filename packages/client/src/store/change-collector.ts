@@ -26,8 +26,9 @@ export class ChangeCollector {
   readonly #deliver: (change: WatchChange, bytes: number) => void;
   readonly #deliversProgress: boolean;
   /**
-   * Tracks whether the application has read the `value` property of a record whose bytes are shared
-   * with other watches. Such a read needs a private copy of the bytes.
+   * Watches that get the same message share the bytes of its values. A record normally copies those
+   * bytes only when the application reads its `value` property. This tracker notes the first such
+   * read. Later records then copy at once, since the application will probably read them too.
    */
   readonly #valueAccess: ValueReadTracker = { hasReadValue: false };
   readonly #toSharedRecord = (record: KeyRecord): StoredRecord =>
@@ -65,7 +66,10 @@ export class ChangeCollector {
     if (this.#deliversProgress) this.#deliver({ revision, events: [] }, EVENT_OVERHEAD_BYTES);
   }
 
-  /** Discards an incomplete revision. The next stream sends it again from its start. */
+  /**
+   * Discards the events of an incomplete revision. When the watch reconnects, the node sends that
+   * whole revision again.
+   */
   discardBuffered(): void {
     this.#events = [];
     this.#bytes = 0;

@@ -48,12 +48,12 @@ export interface HistoryChange extends StoredRecord {
  * first page arrives.
  */
 export interface HistoryStream extends AsyncIterableIterator<HistoryChange>, AsyncDisposable {
-  /** The store's revision when the list began. */
+  /** The store's revision when the first page was read. */
   readonly revision: number;
   /**
-   * The revision up to which the history has been compacted, or 0 if nothing has been compacted. Of
-   * the changes before `compactRevision`, the stream lists only those whose value was still current
-   * at `compactRevision`. It lists them in key order.
+   * The revision up to which the history has been compacted, or 0 if nothing has been compacted.
+   * Compaction keeps only the value that each key had at this revision. So the stream includes an
+   * older change only if the change wrote such a value. These older changes come in key order.
    */
   readonly compactRevision: number;
   next(): Promise<IteratorResult<HistoryChange, undefined>>;
@@ -90,7 +90,7 @@ export function readHistory(
   return new HistoryReader(calls, selection, calls.limitsOf(passed));
 }
 
-/** The store's revision at `time`. Any node that knows the leader can answer (`need: "led"`). */
+/** Returns the store's revision at `time`. Any node that knows the leader can answer. */
 export function revisionAt(
   calls: ClientCalls,
   time: Date,

@@ -39,6 +39,11 @@ const EXISTENCE_CHECK_INTERVAL_MS = 1000;
  */
 const EXISTENCE_CHECKS_MAX = 32;
 
+/**
+ * A lease's TTL, and the clock readings from when its grant or renewal was sent. `uptimeOffsetMs`
+ * is system uptime minus the monotonic clock. That offset grows while the machine is suspended,
+ * which lets the client count suspended time against the TTL.
+ */
 type LeaseValidity = Omit<GrantedLease, "id" | "keepAlive">;
 
 export interface GrantLeaseOptions extends RequestOptions {
@@ -48,7 +53,7 @@ export interface GrantLeaseOptions extends RequestOptions {
   readonly leaseId?: LeaseId;
 }
 
-/** The client's lease requests. */
+/** Implements the client's lease operations: grant, revoke, keep-alive, time to live and list. */
 export class LeaseCalls {
   readonly #calls: ClientCalls;
   readonly #heldLeases: HeldLeases;
@@ -73,10 +78,9 @@ export class LeaseCalls {
 
   async grant(ttlMs: number, options: OrDefault<GrantLeaseOptions>): Promise<ClientLease> {
     const requestedTtlMs = ttlArgument(ttlMs);
-    // `PassedOptions` rejects an unknown option that looks like a misspelling of a known one. A
-    // caller may reuse the options of a `put` here. The option `lease` would then be rejected as a
-    // misspelling of `leaseId`. To avoid that, `leaseId` counts as known only if the caller passed
-    // it.
+    // List `leaseId` as a known option only if the caller passed it. `PassedOptions` rejects any
+    // unknown option whose name resembles a known one. If `leaseId` were always listed, a caller
+    // who reuses the options of a `put` would have `lease` rejected as a typo.
     const leaseIdOption = Object.hasOwn(Object(options) as object, "leaseId") ? ["leaseId"] : [];
     const knownOptions = [...REQUEST_OPTIONS, "keepAlive", ...leaseIdOption];
     const passed = new PassedOptions(options, knownOptions, GRANT_LEASE_RULES);
@@ -148,8 +152,8 @@ export class LeaseCalls {
       return await this.#calls.call(0, limits, request);
     } catch (cause) {
       if (!(cause instanceof RequestError)) throw cause;
-      // The grant has taken effect and the lease exists until it expires, so the outcome cannot be
-      // `notApplied`.
+      // Only the renewal failed: the lease was granted, and exists until it expires. So report the
+      // outcome as `unknown`, because `notApplied` would tell the caller that no lease was created.
       const { code, message, attempts } = cause;
       throw new RequestError(code, "unknown", { message, attempts, cause });
     }
@@ -222,7 +226,8 @@ export class LeaseCalls {
       );
       const { ttlMs, grantedTtlMs, hasMoreKeys = false } = reply;
       for (const key of reply.keys) keys.push(key);
-      // A lease that ended between two pages has no keys.
+      // If the lease expired or was revoked while its keys were being fetched page by page, discard
+      // the keys from the earlier pages.
       if (!hasMoreKeys) {
         return makePrintable({ ttlMs, grantedTtlMs, keys: ttlMs === null ? [] : keys });
       }
@@ -251,7 +256,7 @@ function ttlArgument(ttlMs: unknown): number {
   throw invalidArgument("ttlMs", ttlMs, "a number of ms above 0");
 }
 
-/** etcd's clients expect a positive 63-bit id. */
+/** Generates a random lease id in hex. The id is a positive 63-bit number, as etcd's clients expect. */
 export function newLeaseId(random: () => number): LeaseId {
   const high = Math.floor(random() * 2 ** 31);
   const low = 1 + Math.floor(random() * (2 ** 32 - 1));
@@ -265,7 +270,7 @@ export function newLeaseId(random: () => number): LeaseId {
  */
 class HeldLeases {
   readonly #calls: ClientCalls;
-  /** In the order of their next checks. */
+  /** The leases by id. The lease that will be checked next comes first. */
   readonly #leases = new Map<LeaseId, ClientLease>();
   readonly #idsBeingChecked = new Set<LeaseId>();
   #timer: StackTimer | null = null;

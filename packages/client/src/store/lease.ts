@@ -24,9 +24,9 @@ const DENIED_RETRY_STEP_MS = 500;
  */
 const DENIED_RETRY_FRACTION = 1 / 16;
 /**
- * The shortest suspension of the machine that is detected. During a suspension, system uptime
- * advances but the monotonic clock does not, so the gap between them grows. The value exceeds a
- * second because some systems report uptime in whole seconds.
+ * The lease detects that the machine was suspended (asleep) only if the suspension lasted at least
+ * this long. During a suspension, system uptime advances but the monotonic clock does not. The
+ * threshold exceeds a second because some systems report uptime in whole seconds.
  */
 export const SUSPENSION_MIN_MS = 1500;
 
@@ -84,7 +84,10 @@ interface Renewal {
    * before this time.
    */
   readonly sentAtMs: number;
-  /** {@link readUptimeOffsetMs} at that time. */
+  /**
+   * System uptime minus the monotonic clock when the request was sent. Used to detect a later
+   * suspension of the machine: see {@link readUptimeOffsetMs}.
+   */
   readonly uptimeOffsetMs: number;
 }
 
@@ -107,9 +110,9 @@ export class ClientLease implements Lease, ClientResource {
   readonly #leaseRequests: LeaseRequests;
   readonly #controller: AbortController = expiringAbortController(() => this.#expireIfDue());
   /**
-   * Whether `end` was called. This class checks this flag rather than `signal.aborted`, because
-   * reading the signal expires an overdue lease as a side effect. A keep-alive reply that is
-   * processed late could then no longer renew the lease.
+   * Whether `end` was called. This class must not read `signal.aborted` instead, because that
+   * getter ends the lease if its deadline has passed. Reading the getter while handling a late
+   * keep-alive reply would end a lease that the reply could still renew.
    */
   #hasEnded = false;
   #expiresAtMs = 0;

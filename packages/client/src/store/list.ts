@@ -90,7 +90,10 @@ class PageMerger {
     return this.#firstPage === null ? null : this.nextSelection.revision;
   }
 
-  /** Returns the selection for the next request, or null when the list is complete. */
+  /**
+   * Adds one reply's records. `page.rest` is the part of the key range that the node has not
+   * scanned yet. Returns the selection for the next request, or null when the list is complete.
+   */
   add(page: RangeReply): RangeSelection | null {
     const { sortTarget, revision } = this.nextSelection;
     // Pages that are sorted by key can simply be appended. That is also true in descending order,
@@ -98,8 +101,9 @@ class PageMerger {
     const isInKeyOrder = sortTarget === "key";
     this.#count += page.count;
     // A decoded record holds typed-array views of the reply's buffer. Copy each record at once, so
-    // that its views are short-lived. If a garbage collection finds hundreds of views alive, V8 may
-    // allocate all later views in its old generation, which doubles the cost of a list.
+    // that its views are short-lived. If hundreds of views survive a garbage collection, V8 may
+    // allocate all later views directly in the old generation of its heap. That doubles the cost of
+    // a `list` call.
     const appendCopy = (record: KeyRecord): void => void this.#kvs.push(storedRecord(record));
     if (page.packed === undefined) for (const record of page.kvs) appendCopy(record);
     else visitPackedRecords(page.packed, appendCopy);

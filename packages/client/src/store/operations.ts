@@ -1,6 +1,7 @@
 /*
- * The steps of a transaction, exported as `op`: `op.put("a", "1")`. Each validates and copies its
- * arguments, and may throw a RequestError `invalid` or `tooLarge`.
+ * Builders for the steps of a transaction. They are exported as `op`, as in `op.put("a", "1")`.
+ * Each builder validates and copies its arguments, and may throw a RequestError with the code
+ * `invalid` or `tooLarge`.
  */
 import { type KeyRange, type LeaseId, type PutOperation, rangeOperation } from "@quorate/wire";
 import { type ByteSource, keyArgument, valueArgument } from "../arguments/byte-argument.ts";
@@ -37,6 +38,7 @@ export interface PutChoices {
   readonly prevKv?: boolean;
 }
 
+/** Options of a delete that also apply inside a transaction. */
 export interface DeleteChoices {
   /** Return the deleted records. */
   readonly prevKv?: boolean;

@@ -67,9 +67,12 @@ export async function queryApplication(
 
 /**
  * Builds a query request. `longPollMs` returns how long the node may wait for an answer.
- * - `minIndex` is the highest applied index that this client has seen. The node must not answer
- * from an older state.
- * - `need: "led"` sends a linearizable query to a node that knows the leader.
+ *
+ * The node must not answer from a state older than `minIndex`, the highest applied index that this
+ * client has seen in the cluster's current history (`nodes.lineage`).
+ *
+ * Any node can serve a stale query. Other queries need a node that knows the leader, which
+ * `nodeRequirement` calls `"led"`.
  */
 function queryRequest(
   calls: ClientCalls,

@@ -13,7 +13,8 @@ import { endpointArgument } from "../arguments/endpoint-argument.ts";
 import type { PassedOptions } from "../arguments/options-argument.ts";
 
 /**
- * Filters the records of a range. The revision bounds are inclusive, and do not affect the count.
+ * Filters the key-value records that a range read returns. The revision bounds are inclusive. They
+ * do not affect the result's `count` of keys in the range.
  */
 export interface RecordFilter {
   readonly minModRevision?: number;
@@ -22,7 +23,7 @@ export interface RecordFilter {
   readonly maxCreateRevision?: number;
   /** Maximum number of records. Default 0: no limit. */
   readonly limit?: number;
-  /** Return empty values. */
+  /** Return only keys and metadata: each record's value is left empty. */
   readonly keysOnly?: boolean;
 }
 
@@ -34,8 +35,9 @@ export interface SelectOptions extends RecordFilter {
    */
   readonly revision?: number;
   /**
-   * `ascend` or `descend`. Default `none`: key order. If `sortBy` is given with `none`, `limit` is
-   * applied first, and only the remaining records are sorted, as in etcd.
+   * `ascend` or `descend`. The default, `none`, returns the records in key order. If `sortBy` is
+   * set while `order` is `none`, the first `limit` records are selected in key order, and only
+   * those are sorted, as in etcd.
    */
   readonly order?: SortOrder;
   /** `key` (the default), `version`, `create`, `mod` or `value`. */
@@ -58,7 +60,7 @@ export interface ListOptions extends SelectOptions, ReadOptions {}
 
 /** Options for streaming any number of records. `timeoutMs` applies to each request. */
 export interface RangeOptions extends RecordFilter, ReadOptions {
-  /** Read at this revision. Default 0: the current one when the first record is requested. */
+  /** Read at this revision. Default 0: the store's revision at the time when iteration starts. */
   readonly revision?: number;
 }
 
@@ -107,14 +109,22 @@ export function parseRangeSelection(range: KeyRange, options: PassedOptions): Ra
   };
 }
 
-/** The consistency of a read, and the node that it is pinned to. */
+/**
+ * The parsed options of a read. `pinnedTo` is the only endpoint that may serve the read, or null if
+ * any node may.
+ */
 export interface ReadMode {
   readonly consistency: ReadConsistency;
   readonly maxStalenessMs: number | null;
   readonly pinnedTo: string | null;
 }
 
-/** @throws RequestError `invalid`. */
+/**
+ * Validates the options of a read. If the caller chose an `endpoint`, also marks that endpoint as
+ * trusted: its node may then determine which cluster the client talks to.
+ *
+ * @throws RequestError `invalid`.
+ */
 export function parseReadMode(
   options: PassedOptions,
   nodes: Pick<KnownNodes, "has" | "trust">,

@@ -37,8 +37,8 @@ export interface RangeReaderOptions {
 
 /**
  * A {@link RecordStream} that prefetches the next page while the program consumes the current one.
- * The read fails if the cluster is rebuilt or restored meanwhile. The client's record of the
- * cluster's history, `lineage`, then has an `endReason`.
+ * The read fails if the cluster is rebuilt or restored meanwhile, because later pages would come
+ * from a different history.
  */
 export class RangeReader extends CancellableIterator<StoredRecord> implements RecordStream {
   revision = 0;
@@ -54,6 +54,7 @@ export class RangeReader extends CancellableIterator<StoredRecord> implements Re
   protected override async *read(signal: AbortSignal): AsyncGenerator<StoredRecord, undefined> {
     let { selection } = this.#options;
     let nextPage: Promise<RangeReply> | null = this.#requestPage(selection, signal);
+    /** `lineage.endReason` is set once the client learns that the cluster was rebuilt or restored. */
     const { lineage } = this.#calls.context.nodes;
     while (nextPage !== null) {
       const page: RangeReply = await nextPage.catch(rethrowToCaller);

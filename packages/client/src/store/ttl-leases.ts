@@ -38,7 +38,7 @@ interface WindowId {
   readonly endMs: number;
 }
 
-/** The keys whose deadlines lie in one short span of time. */
+/** A short span of time. Keys that expire within it can share a lease. */
 interface ExpiryWindow {
   /**
    * System uptime minus the monotonic clock, when the window was created. If this offset has grown
@@ -47,7 +47,7 @@ interface ExpiryWindow {
   readonly uptimeOffsetMs: number;
   /**
    * The request that grants the shared lease, which expires at the end of the window. The window's
-   * first key gets a private lease, so this is null until a second key arrives.
+   * first key gets an unshared lease, so this is null until a second key arrives.
    */
   sharedGrant: Promise<LeaseId> | null;
   /** The result of `sharedGrant`, once it is known. */
@@ -91,10 +91,11 @@ export class TtlLeases {
   }
 
   /**
-   * Runs `writeWithLeases` with a lease for each of `ttlsMs`, and retries with new leases if the
-   * cluster refuses a lease. A shared lease may be full, or hold a key that this user may not
-   * write. Any lease may expire while the write waits for a leader. The last attempt uses unshared
-   * leases, so other keys cannot make it fail.
+   * Calls `write` with a lease for each TTL in `ttlsMs`, and retries with new leases if the cluster
+   * refuses a lease. A shared lease is refused if it has too many keys, or holds a key that this
+   * user may not write. Any lease may expire while the write waits for a leader. The last attempt
+   * uses unshared leases, so other keys cannot make it fail. `limits` holds the timeout and abort
+   * signal for all attempts together.
    */
   async writeWithLeases<Result>(
     ttlsMs: readonly number[],
@@ -148,8 +149,8 @@ export class TtlLeases {
         sharedGrant: null,
         sharedLeaseId: null,
       });
-      // The first key gets a lease of its own, so it expires exactly on time if it stays alone in
-      // its window.
+      // The window's first key gets an unshared lease with its exact TTL. So if no other key falls
+      // into the window, no key expires late.
       return await this.#grant(ttlMs, remainingLimits());
     }
     if (window.sharedLeaseId !== null) return window.sharedLeaseId;
@@ -176,8 +177,8 @@ export class TtlLeases {
   }
 
   /**
-   * Waits for the grant that another put started. Null if it failed, which may be due to that put's
-   * timeout or signal.
+   * Waits for the lease that another put has requested. Returns null if that request failed, for
+   * example because the other put timed out or was aborted.
    */
   async #awaitSharedLease(
     sharedGrant: Promise<LeaseId>,

@@ -23,7 +23,10 @@ import {
 import { type Keys, keysArgument } from "../values/keys.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
-/** Limits on unread changes, per watch and per client. */
+/**
+ * Limits on the changes that have arrived but that the program has not read yet, per watch and per
+ * client.
+ */
 const WATCH_UNREAD_MAX_BYTES: number = 1024 * 1024;
 const CLIENT_UNREAD_MAX_BYTES: number = 64 * 1024 * 1024;
 
@@ -157,6 +160,10 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
     this.#discardAndClose(error);
   }
 
+  /**
+   * Called when the client detects that the cluster's data was replaced, as by a restore from
+   * backup.
+   */
   historyChanged(error: RequestError): void {
     this.#discardAndClose(error);
   }
@@ -195,8 +202,8 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
     const { nodes, search, platform } = this.#calls.context;
     this.#stopSearching = null;
     this.#startDeadline();
-    // After a failure, choose a node that knows the leader (`need: "led"`). Any other node may be
-    // partitioned, or removed from the cluster.
+    // After a failure, search for a node that knows the leader; the search calls such a node
+    // `"led"`. Any other node may be partitioned, or removed from the cluster.
     const watchedNodes = this.#shared.nodes;
     const preferred = this.#options.prefersLeader
       ? nodes.leaderEndpoint

@@ -6,6 +6,10 @@ import { AnswerError } from "../runtime/request-error.ts";
 import { toLatin1 } from "../values/keys.ts";
 import { RecentLinearizableReads, readClock } from "./confirmations.ts";
 
+/**
+ * How often the client probes each node that serves its watches. A probe is a linearizable read,
+ * which succeeds only if the node has caught up with the cluster.
+ */
 const PROBE_INTERVAL_MS = 2000;
 /**
  * After this many silent probe intervals in a row, a node's watches move to another node. An
@@ -23,7 +27,7 @@ const COMPARISON_ROUNDS = 2;
 /** After a node has lagged, new watches prefer other nodes for this long. */
 const AVOID_LAGGING_NODE_MS = 60_000;
 
-/** A reply older than this says nothing about how its node is doing now. */
+/** Probe replies older than this are ignored, because they no longer show the node's current state. */
 const REPLY_MAX_AGE_MS = 5000;
 /** A probe is a count-only read of one key, which avoids fetching a possibly large value. */
 const COUNT_ONE_KEY: Omit<RangeRequest, "type" | "requestId" | "key" | "minRevision"> = {
@@ -44,7 +48,10 @@ const COUNT_ONE_KEY: Omit<RangeRequest, "type" | "requestId" | "key" | "minRevis
 
 /** A watch that a node is serving. */
 export interface ServedWatch {
-  /** The start of its range: a key that the client is permitted to read. */
+  /**
+   * The first key of the watched range. Probes read this key, because the client is known to have
+   * permission for it.
+   */
   readonly startKey: Uint8Array;
   /**
    * Moves the watch off a node that lags behind the cluster. `betterEndpoint` is a node that does
@@ -65,7 +72,7 @@ interface WatchedNode {
   silentIntervals: number;
   /** For how many more intervals this node's revision is compared with those of the other nodes. */
   comparisonRoundsLeft: number;
-  /** Null: no status request is in flight. */
+  /** The status request that is in flight to this node, or null if there is none. */
   statusRequest: LinkRequest | null;
   /** What was observed of the node in this interval. */
   health: { hasEvents: boolean; isCaughtUp: boolean; hasLeader: boolean };
@@ -97,7 +104,10 @@ export class WatchedNodes {
     });
   }
 
-  /** The node that watches have recently left for a better one, if any. */
+  /**
+   * The endpoint of the node that watches were recently moved off because it lagged behind another
+   * node, or null.
+   */
   get laggingEndpoint(): string | null {
     const lagging = this.#laggingNode;
     if (lagging === null) return null;
@@ -152,16 +162,21 @@ export class WatchedNodes {
     this.#timer = null;
   }
 
-  /** The node has sent events. On a slow link, the reply to a probe may be queued behind them. */
+  /**
+   * Records that the node has sent watch events. Events count as a sign of life, because on a slow
+   * connection the reply to a probe may be queued behind them.
+   */
   noteEvents(endpoint: string): void {
     const node = this.#nodes.get(endpoint);
     if (node !== undefined) node.health.hasEvents = true;
   }
 
   /**
-   * Probes the node now, unless it replied recently. This is for mirrors, which keep a local copy
-   * of keys through a watch. A mirror learns from probe replies that it is up to date, and should
-   * not have to wait for the next periodic probe after it reconnects.
+   * Probes the node now, unless it replied recently.
+   *
+   * A mirror (a client-side copy of keys, updated by a watch) relies on probe replies to confirm
+   * that its copy is current. This method lets a mirror that has reconnected get that confirmation
+   * before the next periodic probe.
    */
   probeIfDue(endpoint: string, { startKey }: ServedWatch): void {
     if (this.#probes.hasReplied(endpoint, PROBE_INTERVAL_MS)) return;
@@ -176,7 +191,8 @@ export class WatchedNodes {
   #check(endpoint: string, node: WatchedNode): void {
     const { hasEvents, isCaughtUp, hasLeader } = node.health;
     node.health = { hasEvents: false, isCaughtUp: false, hasLeader: false };
-    // On a slow link, one message of events can take several intervals.
+    // On a slow connection, a single message with watch events can take several intervals to
+    // arrive. The node does not count as silent during that time.
     const isReceiving = this.#context.nodes.link(endpoint).idleMs("Watch") < PROBE_INTERVAL_MS;
     node.silentIntervals = hasEvents || isReceiving || isCaughtUp ? 0 : node.silentIntervals + 1;
     node.comparisonRoundsLeft = isCaughtUp
@@ -269,9 +285,9 @@ interface ProbeReply {
 }
 
 /**
- * A probe is a linearizable read, which a node serves only once it has applied everything committed.
- * So it fails on a node that is partitioned, removed, or held back by its disk or network. At most
- * one is in flight for each node.
+ * Sends probes and keeps their recent replies. A probe is a linearizable read, which a node serves
+ * only after applying all committed entries. So a probe fails on a node that is partitioned,
+ * removed, or delayed by its disk or network. At most one probe is in flight for each node.
  */
 class NodeProbes {
   readonly #context: CallContext;
@@ -308,7 +324,8 @@ class NodeProbes {
           this.#replies = [...this.#recentReplies(), { endpoint, revision, receivedMs }];
           RecentLinearizableReads.forLineage(nodes.lineage).add(sentAt, revision);
         },
-        // The watches get their own failure notifications.
+        // There is no need to tell the watches about this failure, because the connection notifies
+        // each watch directly.
         onFailure: () => this.#inFlight.delete(endpoint),
       });
     this.#inFlight.set(endpoint, probe);

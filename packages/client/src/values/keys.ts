@@ -21,6 +21,7 @@ export const ALL_KEYS: { readonly prefix: string } = Object.freeze({ prefix: "" 
 
 /** The smallest possible key. As the end of a range, it means "no upper bound". */
 const FIRST_KEY: Uint8Array = new Uint8Array([0]);
+/** An empty `rangeEnd` means that the range holds only its start key, as in etcd. */
 const SINGLE_KEY_END: Uint8Array = new Uint8Array(0);
 /** In etcd's convention, a range is empty if its end is not greater than its start. */
 const EMPTY_RANGE: KeyRange = { key: new Uint8Array([1]), rangeEnd: new Uint8Array([1]) };
@@ -58,14 +59,15 @@ export function keysArgument(keys: unknown, options?: unknown): KeyRange {
   const key = fromBytes.byteLength === 0 ? FIRST_KEY : fromBytes;
   if ((to ?? null) === null) return withLegalBounds({ key, rangeEnd: FIRST_KEY });
   const toBytes = boundArgument("to", to);
-  // An empty `to` would select only the key `from`, so let `keyArgument` reject it.
+  // An empty `to` is invalid, because an empty `rangeEnd` would select only the key `from`. In that
+  // case, call `keyArgument` to throw its usual error for an empty key.
   const rangeEnd = toBytes.byteLength > 0 ? toBytes : keyArgument(toBytes);
   return Buffer.compare(key, rangeEnd) < 0 ? withLegalBounds({ key, rangeEnd }) : EMPTY_RANGE;
 }
 
 /**
- * Validates the key of a single-key method. If it is a selection of several keys, the error
- * recommends `rangeMethod`.
+ * Validates the key passed to a method that takes a single key. If the caller passed a prefix or a
+ * range instead, the error recommends calling the method named `rangeMethod`.
  */
 export function oneKeyArgument(key: unknown, rangeMethod: string): Uint8Array {
   if (!isSelectionObject(key) || !SELECTION_FIELDS.some((name) => name in key)) {

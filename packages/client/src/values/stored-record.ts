@@ -14,7 +14,7 @@ export interface StoredValue extends KeyValue {
   json(): unknown;
 }
 
-/** A key with its current or a previous value. */
+/** A key with its value and metadata, as of the current revision or an earlier one. */
 export interface StoredRecord extends StoredValue, KeyRecord {
   /** The key as UTF-8. */
   keyText(): string;
@@ -27,8 +27,8 @@ export interface StoredRecord extends StoredValue, KeyRecord {
 const CHEAP_COPY_MAX_BYTES = 64;
 
 /**
- * Shared by all records of one watch: whether the application has read the `value` property of any
- * of them.
+ * Tracks whether the application has read the `value` property of any record from one watch. Once
+ * it has, {@link lazilyCopiedRecord} copies that watch's later values at once.
  */
 export interface ValueReadTracker {
   hasReadValue: boolean;
@@ -91,7 +91,10 @@ class CopiedRecord implements StoredRecord {
     return utf8(this.key);
   }
 
-  /** {@link storedValue} reuses this method on plain objects, which have no `#sharedValue`. */
+  /**
+   * Decodes the value as UTF-8. The `in` check is needed because {@link storedValue} also attaches
+   * this method to plain objects, which have no `#sharedValue`.
+   */
   text(): string {
     return utf8((#sharedValue in this ? this.#sharedValue : null) ?? (this as StoredValue).value);
   }

@@ -20,12 +20,12 @@ import {
 } from "@quorate/wire/backup";
 
 /**
- * Read-only access to an archive's target: the directory or bucket that stores it. The folder name
- * `..` refers to the target's parent. Reading an object that exists but is unreadable throws a
- * BackupError.
+ * Read-only access to the directory or bucket that stores a backup archive. The folder name `..`
+ * refers to the parent of the archive's root. Reading an object that exists but is unreadable
+ * throws a BackupError.
  */
 export interface ArchiveSource extends ArchiveLister {
-  /** The last part of the target's path. */
+  /** The last component of the path of the archive's root. */
   readonly rootName: string;
   /** Null if the object is missing. */
   get(name: string): Promise<Uint8Array | null>;
@@ -34,14 +34,14 @@ export interface ArchiveSource extends ArchiveLister {
 }
 
 /**
- * One lineage in an archive: a cluster's history from one init, restore or recovery until the next.
- * The id of that history is called its origin. The lineage's folder holds full backups, log
- * segments, and an object named `head`, which records the archiver's progress.
+ * A cluster's history from one init, restore or recovery until the next. Each of those operations
+ * gives the cluster a new origin id. In an archive, each lineage has a folder with full backups,
+ * log segments, and an object named `head`, which records the archiver's progress.
  */
 export interface Lineage {
   readonly folder: string;
   readonly name: string;
-  /** The origins of the earlier lineages that this one has superseded. */
+  /** The origin ids of the earlier lineages that this one has superseded. */
   readonly replaces: readonly OriginId[];
   readonly head: SegmentHeader | ArchiveProblem;
   readonly fullBackups: readonly ArchivePart[];
@@ -146,7 +146,8 @@ async function readHead(
     if (bytes === null) throw damagedError("it is missing");
     const { header, entries } = decodeSegment(bytes);
     if (entries.length > 0) throw damagedError("it is a segment");
-    // The head must name this folder, to catch a lineage that was copied under another name.
+    // `header.history` is the lineage's name. If the folder's name differs, the lineage was copied
+    // under another name.
     if (folder === "" || header.history === baseName(folder)) return header;
     throw damagedError(`it belongs to the lineage ${header.history}`);
   } catch (error) {

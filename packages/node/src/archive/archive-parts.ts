@@ -1,9 +1,11 @@
 /*
- * Reads and verifies the archived full backups and log segments of one lineage. A lineage is one
- * unbroken history of a cluster: each restore or recovery starts a new lineage. A lineage's `head`
- * object records how far archiving has got.
- * Damage is returned as an `ArchiveProblem`, not thrown. Only problems have a `what` field, so
- * `"what" in result` tests for damage.
+ * Reads and verifies a cluster's backup archive, which holds full backups and segments (files of
+ * consecutive log entries). The archive is divided into lineages. A lineage is one unbroken history
+ * of the cluster: each restore or recovery starts a new lineage. A lineage's `head` file records
+ * the last archived log index.
+ *
+ * A missing or damaged file is returned as an `ArchiveProblem`, not thrown. Only that type has a
+ * `what` field (the problem's description), so `"what" in result` tests for a problem.
  */
 import type { LogIndex } from "@quorate/wire";
 import type {
@@ -100,10 +102,10 @@ export async function* readLog(
           source.get(segmentAfterGap.name),
           reachedIndex,
         );
-  // Find out why entries are missing. Look at the next object that the archiver wrote: the
-  // following segment, or else `head`. That object's `previousIndex` is the last index that the
-  // archive held at the time. Missing entries up to `previousIndex` were archived and then lost.
-  // Missing entries after it were never archived, which is reported as `isGap`.
+  // Find out why entries are missing. Look at the next file that the archiver wrote: the following
+  // segment, or else `head`. That file's `previousIndex` is the last index that the archive held at
+  // the time. Missing entries up to `previousIndex` were archived and then lost. Missing entries
+  // after `previousIndex` were never archived.
   const nextHeader =
     nextSegment === null ? head : "what" in nextSegment ? nextSegment : nextSegment.header;
   const lastLostIndex =
@@ -115,7 +117,7 @@ export async function* readLog(
   yield { name: inFolder(folder, "log"), what, index: reachedIndex, isGap };
 }
 
-/** Yields those of the segments that pass their checks. */
+/** Reads `segments` and yields each one, skipping any that is missing or damaged. */
 export async function* readIntactSegments(
   source: ArchiveSource,
   lineage: Lineage,
@@ -128,8 +130,8 @@ export async function* readIntactSegments(
 }
 
 /**
- * The index of the first entry after `index` that once existed but is in no listed segment. Null if
- * none is missing.
+ * Returns the first log index after `index` that the archive should contain, but that no segment
+ * covers. Null if none is missing. The segments are only listed, not read.
  */
 export async function firstMissingIndex(
   source: ArchiveSource,
@@ -157,10 +159,10 @@ async function* listLog(
   index: LogIndex,
 ): AsyncGenerator<ListedSegment> {
   const groupStartIndexes = await listGroups(source, folder);
-  // Segments are stored in groups, each named after its first log index. Start two groups before
-  // the one that should contain the next entry, because groups can overlap. That happens when an
-  // archiver stalls, another takes over, and the first then starts a group at an index that is
-  // already archived.
+  // Segments are grouped into folders, each named after its first log index. Start two groups
+  // before the one that should contain the next entry, because groups can overlap. That happens
+  // when an archiver stalls, another takes over, and the stalled archiver then starts a group at an
+  // index that is already archived.
   const skippedGroupCount = Math.max(
     0,
     groupStartIndexes.findLastIndex((groupStartIndex) => groupStartIndex <= index + 1) - 2,
@@ -197,7 +199,7 @@ async function* readAhead(
     queue.reduce((sum, [{ sizeBytes }]) => sum + sizeBytes, 0) >= READ_AHEAD_MAX_BYTES;
   for await (const segment of segments) {
     const pendingBytes = source.get(segment.name);
-    // Avoid an unhandled rejection. A failed read matters only if the replay reaches this segment.
+    // Avoid an unhandled rejection. A failed read matters only if the caller reaches this segment.
     pendingBytes.catch(() => undefined);
     queue.push([segment, pendingBytes]);
     while (isFull()) yield* queue.splice(0, 1);
@@ -206,10 +208,11 @@ async function* readAhead(
 }
 
 /**
- * Decodes a segment, and checks it against its name and its lineage.
- * @param reachedIndex the index of the last entry replayed so far. It is used only as the position
- * of a returned problem. It can lie inside this segment, if the replay began from a full backup
- * taken partway through the segment.
+ * Decodes a segment, and checks that its contents match its file name and that it belongs to
+ * `lineage`.
+ * @param reachedIndex the last log index that the caller has read. It is used only as the `index`
+ * of a returned `ArchiveProblem`. It can lie inside this segment, if the caller started from a full
+ * backup taken partway through the segment.
  */
 async function checkSegment(
   lineage: Lineage,

@@ -19,9 +19,12 @@ import { revisionTimeMs, timedEntries, type TimedEntry } from "./archive-times.t
 
 /**
  * Rebuilds an earlier state of the store by loading a full backup and applying the archived log
- * after it. Both come from one lineage: the cluster's history between two restores or recoveries.
- * The replay reads no clock, so the same archive and target revision or time always give the same
- * bytes.
+ * entries that follow it. Each restore or recovery starts a new history of the cluster, called a
+ * lineage. The backup and the log must belong to the same lineage.
+ *
+ * The replay reads no clock, so replaying the same archive to the same revision or time always
+ * gives the same bytes. A missing or damaged archive file is reported as an `ArchiveProblem`, which
+ * the code recognizes by its `what` field.
  */
 export class ArchiveReplay {
   /**
@@ -53,11 +56,12 @@ export class ArchiveReplay {
    * last change, because clocks may go back.
    */
   #maxChangeTimeMs = 0;
-  /** The time up to which the replayed users and permissions are known to be current. */
+  /** The replayed users and permissions (`store.access`) include every change made up to this time. */
   #accessKnownUntilMs: number;
   /**
-   * The position of the last `maintain` command, at which the store hashed its state. That hash is
-   * verified only when a later `maintain` command brings the leader's hash for the same position.
+   * The position at which the store last hashed its state. The leader regularly appends a
+   * `maintain` command, which makes the store compute that hash. A later `maintain` command carries
+   * the leader's hash for the same position, and only then can the two hashes be compared.
    */
   #lastHashedPosition: ArchivePosition;
   /** The latest position at which the replayed state's hash matched the leader's. */
@@ -178,9 +182,10 @@ export class ArchiveReplay {
   #apply({ entry, timeMs: atMs, isApproximate }: TimedEntry): void {
     const { store } = this;
     // If a command has no timestamp, `atMs` is an estimate: the next timestamp in its archive
-    // segment, or the time in the segment header. Using that estimate would make the resulting
-    // backup depend on where the log was cut into segments. So keep the time of the previous entry
-    // instead, unless the store does not record timestamps yet (the `stamps` feature).
+    // segment, or the time in the segment header. That estimate would make the resulting backup
+    // depend on where the log was cut into segments, so keep the time of the previous entry
+    // instead. The exception is an old data format that has no timestamps at all (it lacks the
+    // `stamps` feature). There, the estimate is used.
     const keepsPreviousTime = atMs === null || (isApproximate && hasFeature(store, "stamps"));
     const timeMs = keepsPreviousTime ? this.#lastApplied.timeMs : atMs;
     const { access, revision } = store;
@@ -192,9 +197,10 @@ export class ArchiveReplay {
     if (store.revision !== revision || store.access !== access) {
       this.#maxChangeTimeMs = Math.max(this.#maxChangeTimeMs, this.lastCommandTimeMs);
     }
-    // A restored cluster cannot know of certificates issued after `#accessKnownUntilMs`, so it
-    // accepts them. Advance that time at every change to users or permissions. Otherwise a
-    // certificate that was issued and then revoked during the replayed log could be accepted again.
+    // A cluster restored from this state has no record of certificates issued after
+    // `#accessKnownUntilMs`, so it accepts such certificates. Advance that time at every change to
+    // users or permissions. Otherwise, if the replayed entries issue a certificate and then revoke
+    // it, the restored cluster could accept that certificate again.
     if (store.access !== access) {
       this.#accessKnownUntilMs = Math.max(this.#accessKnownUntilMs, timeMs);
     }
@@ -213,9 +219,9 @@ export class ArchiveReplay {
 
 function applyTo(store: KvStateMachine, entry: LogEntry): ReturnType<KvStateMachine["apply"]> {
   const level = upgradeLevelOf(entry.data);
-  // An upgrade command raises the store's level, which is the version of its command set. Refuse a
-  // level that is too new, because the store would silently skip the commands that it does not
-  // know.
+  // An upgrade command moves the store to a newer data format, whose version is `level`. Refuse a
+  // version that this release does not support, because the store would silently skip the commands
+  // that it does not know.
   if (level > NEWEST_LEVEL) {
     throw damagedError(
       `it enables data format ${formatNumberOfLevel(level)}, which needs a newer version of Quorate`,

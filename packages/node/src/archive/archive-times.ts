@@ -1,11 +1,15 @@
 /*
- * Finds the log position in an archive that corresponds to a time. The search uses the timestamps
- * that leaders put on log entries, as the store's history does. The times in object names are less
- * reliable, because they come from the clock of whichever node uploaded the object.
- * An archive is divided into lineages. A lineage is one unbroken Raft log, and each restore or
- * recovery of the cluster starts a new lineage. The log is stored as segments. Consecutive segments
- * form a group, which is identified by its first log index. Each lineage also has a `head` object,
- * which records the progress of archiving.
+ * Finds the log position that corresponds to a time, for a point-in-time restore from an archive.
+ * An archive holds full backups and a continuously uploaded copy of the Raft log. The search uses
+ * the timestamps that leaders put on log entries. The times in the archive's file names are less
+ * reliable, because they come from the clock of the uploading node (the archiver).
+ *
+ * The layout of an archive:
+ * - A lineage is one unbroken Raft log. Each restore or recovery of the cluster starts a new
+ * lineage.
+ * - A segment is a file of consecutive log entries.
+ * - A group is a series of consecutive segments, identified by its first log index.
+ * - `head` is a file in each lineage that records how far the upload has got.
  */
 import type { HistoryCursor, LogEntry, LogIndex } from "@quorate/wire";
 import type { Segment } from "@quorate/wire/backup";
@@ -92,7 +96,7 @@ export async function splitLogAtTime(
 
 /**
  * The latest time at which the archive is known to have held every change of the cluster. Returns 0
- * if the `head` object could not be read, in which case `head.what` describes the problem.
+ * if the `head` file could not be read, in which case `head.what` describes the problem.
  */
 export async function completeUntilMs(source: ArchiveSource, lineage: Lineage): Promise<number> {
   const { head, folder } = lineage;
@@ -124,7 +128,7 @@ export function revisionTimeMs({ history, revision }: KvStateMachine): number | 
   return history.oldestTimeMs;
 }
 
-/** Whether the store remembers a change that is stamped later than `timeMs`. */
+/** Whether the store's history has a change with a timestamp later than `timeMs`. */
 export function hasChangeAfter({ history }: KvStateMachine, timeMs: number): boolean {
   for (let cursor: HistoryCursor | null = null; ;) {
     const page = history.list({ ...ALL_CHANGES_QUERY, cursor });

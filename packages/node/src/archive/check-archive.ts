@@ -33,12 +33,19 @@ export async function checkArchive(source: ArchiveSource): Promise<CheckedLineag
   return checked;
 }
 
-/** Null if retention has deleted the lineage meanwhile. */
+/**
+ * Returns the restorable spans of one lineage, and its missing or damaged files. Returns null if
+ * the archive's retention policy deleted the lineage during the check.
+ */
 async function checkLineage(
   source: ArchiveSource,
   lineage: Lineage,
 ): Promise<Pick<CheckedLineage, "spans" | "problems"> | null> {
   const { head, folder } = lineage;
+  /**
+   * `head` is the lineage's metadata file. If that file could not be read, `head` is an
+   * `ArchiveProblem` instead, whose `what` field describes the error.
+   */
   const problems: ArchiveProblem[] = "what" in head ? [head] : [];
   if (lineage.fullBackups.length === 0) {
     return { spans: [], problems: [...problems, noFullBackupProblem(lineage)] };
@@ -100,8 +107,9 @@ function firstBackupAfter(
 }
 
 /**
- * @param skipsReplay Verify the backup without replaying the log after it, because the replay from
- * an earlier backup has already covered that log.
+ * Verifies one full backup, and replays the log after it.
+ * @param skipsReplay Only verify the backup, because the replay from an earlier backup has already
+ * covered that log.
  */
 async function checkBackupAndReplay(
   source: ArchiveSource,

@@ -1,8 +1,13 @@
 /*
- * Replays an archive up to a goal: a revision, a time, or the end of the log. Chooses the full
- * backup to start from, and checks that the replay has reached the goal.
- * A replay stays within one lineage: a cluster's data between two restores or recoveries. A lineage
- * has full backups, log segments, and a head, which records where the archived log ends.
+ * Point-in-time restore: loads a full backup from an archive, and replays the archived log up to a
+ * goal. The goal is a revision, a time, or the end of the log.
+ *
+ * Each restore or recovery of a cluster starts a new history, called a lineage. A replay stays
+ * within one lineage. For each lineage, the archive holds full backups, log segments, and a "head":
+ * a small file that records the index and time at which the archived log ends.
+ *
+ * A missing or damaged file is represented by an `ArchiveProblem`, whose `what` field describes the
+ * problem. So `"what" in value` tests whether reading `value` failed.
  */
 import type {
   ArchiveGoal,
@@ -32,14 +37,15 @@ export type ReplayResult = Omit<RestoredArchive, "later"> & {
 };
 export type BrokenArchive = Extract<ArchiveRefusal, { kind: "broken" }>;
 /**
- * If the goal is a time, this adds that time's position in the log: `earlierIndex` is the last
- * entry at or before the time, and `laterIndex` is the first entry after it.
+ * The point to restore. A goal that is a time also has a position in the log: `earlierIndex` is the
+ * last entry at or before the time, and `laterIndex` is the first entry after it.
  */
 type Goal = ArchiveGoal & Partial<LogPositionOfTime>;
 
 /**
- * Whether a full backup may have been taken after the goal. It can then have the right keys, but
- * newer users and leases.
+ * Whether a full backup may have been taken after the goal. Changes to users and leases do not
+ * raise the revision. So a backup at the goal's revision has the right keys, but may have newer
+ * users and leases.
  */
 function mayBeAfterGoal(
   fullBackup: ArchivePart,
@@ -89,9 +95,10 @@ export async function replayTo(
     const outcome = await replay.run(goal);
     const { index, revision, timeMs } = replay.lastGoodPosition;
     const problemOrGoal = outcome === "end" ? problemAtEnd(lineage, goal, index) : outcome;
-    // Accept a replay that hits damaged or missing entries exactly at the goal's time, so that the
-    // operator can restore every intact entry. A revision as the goal is not enough for that: the
-    // last intact entries may change users or leases, which does not raise the revision.
+    // The replay may have stopped at a damaged or missing entry. Accept it anyway if the goal is
+    // exactly the time of the last intact entry. This gives the operator a way to restore every
+    // intact entry. Asking for a revision could miss the last ones, because changes to users or
+    // leases do not raise the revision.
     const isAtGoalTime = replay.isStateValid && goal.timeMs === timeMs;
     if (problemOrGoal === "goal" || isAtGoalTime) {
       const warnings = warningsFor(fullBackup, goal, [...failure.problems, ...bypassed]);
@@ -171,9 +178,10 @@ async function clockSkewWarnings(
 }
 
 /**
- * Whether the goal's time is later than the end time in the head, although some entries are dated
- * after the goal. For example, the goal is 10:05, and an entry that changes no key is dated 10:10.
- * The leader's clock is then set back, so the head says that the archive ends at 10:00.
+ * Detects a goal time that is past the end of the archive, even though the replay stopped at an
+ * entry dated after the goal. That can happen if the leader's clock was set back. For example, an
+ * entry that changes no key is dated 10:10. The clock is then set back, and the head records 10:00
+ * as the archive's end. A goal of 10:05 is before that entry, but past the end.
  */
 function isAfterHead(
   head: Lineage["head"],
@@ -263,8 +271,9 @@ export function noFullBackupProblem({ folder }: Lineage): ArchiveProblem {
 }
 
 /**
- * Checks a replay that ran out of log. Only the head object shows whether the archived log is
- * complete.
+ * Checks a replay that reached the last archived entry. Returns "goal" if that counts as reaching
+ * the goal, and otherwise the problem. An unreadable head is a problem, because only the head shows
+ * whether the archived log is complete.
  */
 function problemAtEnd(
   { folder, head, fullBackups }: Lineage,

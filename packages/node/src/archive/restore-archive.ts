@@ -1,7 +1,10 @@
 /*
- * Restores a state from an archive, which may hold several lineages. A lineage is one unbroken
- * history of a cluster's data. A restore or recovery starts a new lineage, a successor of the old
- * one. This file chooses which lineage to replay.
+ * Restores a cluster's data from an archive of full backups and log entries. The goal of a restore
+ * is a revision, a time, or the newest state.
+ *
+ * An archive may hold several lineages. A lineage is one unbroken history of the data, like a
+ * timeline in PostgreSQL. A restore or recovery starts a new lineage, a successor of the old one.
+ * This file chooses which lineage to replay.
  */
 import type {
   ArchiveGoal,
@@ -67,9 +70,9 @@ function fullBackupNames(lineages: readonly Lineage[]): string {
 }
 
 /**
- * Finds the lineage that contains `goal`, the revision or time to restore. For a time, it also
- * returns `runs`: the lineage's log, split into stretches that were written entirely before or
- * entirely after that time.
+ * Finds the lineage that contains `goal`, the revision or time to restore. If the goal is a time,
+ * the result also splits the lineage's log into `runs` of consecutive entries. The entries of one
+ * run were either all written by that time, or all written after it.
  */
 async function chooseLineage(
   source: ArchiveSource,
@@ -77,8 +80,8 @@ async function chooseLineage(
   goal: ArchiveGoal,
 ): Promise<{ lineage: Lineage; runs: EntryRun[] } | ArchiveRefusal> {
   // Find the lineages that may belong to the live cluster. Normally that is the lineage without
-  // successors. But a lineage that was still written to after all its successors ended also counts,
-  // because those successors may have been only trial restores.
+  // successors. But someone may have restored a copy as a test, while the original cluster kept
+  // running. So a lineage also counts if it ends later than all its successors.
   const currentLineages = lineages.filter((lineage) =>
     successorsOf(lineage, lineages).every(({ end }) => end.timeMs < lineage.end.timeMs),
   );
@@ -96,9 +99,8 @@ async function chooseLineage(
       !wantsNewestState(goal) && (runs.length > 1 || spanIncludesGoal(spanOf(lineage), goal)),
   );
   if (matching.length > 1) return { kind: "ambiguous", histories: summarizeLineages(lineages) };
-  // A lineage's span is the range of revisions and times that it can restore. The span is read from
-  // the names of archived objects, whose times are only approximate. So if the goal time is outside
-  // every span, still try the current lineage.
+  // If no lineage appears to include the goal time, try the current lineage anyway. Each lineage's
+  // time range is read from the names of archived objects, so it is only approximate.
   const fallback = candidates.find(
     ({ lineage }) => lineage === currentLineages[0] && goal.revision === undefined,
   );
@@ -113,6 +115,7 @@ function summarizeLineages(
     .map((lineage) => ({ folder: lineage.folder, span: spanOf(lineage) }));
 }
 
+/** The range of revisions and times that a lineage can restore. Null if it has no full backup. */
 function spanOf({ fullBackups: [oldestBackup], end }: Lineage): ArchiveSpan | null {
   if (oldestBackup === undefined) return null;
   return { from: { revision: oldestBackup.revision, timeMs: oldestBackup.timeMs }, to: end };
@@ -145,8 +148,9 @@ async function newestInOtherLineages(
 }
 
 /**
- * Finds the successors of `lineage`. If the source is a single lineage's folder inside an archive,
- * its sibling folders are searched too.
+ * Returns the ids of the successors of `lineage`, as `origins`, and the latest revision and time
+ * that any lineage reached. If the source is a single lineage's folder inside an archive, its
+ * sibling folders are searched too.
  */
 async function findLaterLineages(
   source: ArchiveSource,

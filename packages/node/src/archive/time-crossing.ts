@@ -16,11 +16,12 @@ export interface LogPositionOfTime {
 }
 
 /**
- * Finds the crossing: the log position that separates the changes up to a restore's target time
- * from all later changes. If several positions qualify, the last is returned, because the log may
- * end or have a gap there.
- * @param lineage The archived history to search. Each restore or recovery of a cluster starts a new
- * lineage.
+ * Finds where a point-in-time restore must cut the log. All changes up to the restore's target time
+ * must lie before that position, and all later changes after it. If several positions qualify, the
+ * last is returned, so that the caller can tell whether the log ends or has a gap there.
+ *
+ * @param lineage The archived history to search. Each restore or recovery of a cluster starts a
+ * separate history.
  * @param runs The log, divided into runs of consecutive entries. A run lies either wholly after the
  * target time (`isLater`), or wholly at or before it. There are more than two runs only if a clock
  * went back.
@@ -42,8 +43,8 @@ export async function findLogPositionAtTime(
   let crossing = crossingBefore(firstLaterRunIndex);
   if (outOfOrderRuns.length === 0) return crossing;
   // A clock went back, so runs from before and after the target time alternate. A run that changed
-  // neither keys nor users can go on either side of the crossing. Replay the log to find out which
-  // runs changed something.
+  // neither keys nor users can go on either side of the cut. Replay the log to find out which runs
+  // changed something.
   let state = await stateAt(source, lineage, crossing.earlierIndex);
   let candidateRevisions = [state?.revision];
   let hasLaterChange = false;

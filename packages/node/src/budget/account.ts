@@ -10,8 +10,8 @@ import {
 } from "./shares.ts";
 
 /**
- * After a search for clients to evict has failed, it is not repeated for this long, because each
- * search visits every account.
+ * When memory runs short, the node looks for clients to evict (disconnect). If that search fails,
+ * it is not repeated for this long, because it visits every connection's account.
  */
 const EVICTION_RETRY_MS = 100;
 
@@ -42,13 +42,20 @@ export interface Reservation {
 export interface BudgetOperations {
   readonly clock: Clock;
   poolOf(owner: Owner): Pool;
-  /** Counts and describes a refusal. */
+  /** Counts a refused request for memory in the statistics, and returns the error for the client. */
   noteRefusal(owner: Owner, use: MemoryUse, bytes: number): MemoryRefusal;
-  /** Counts a disconnect, and returns the reason for the client. */
+  /**
+   * Counts an eviction in the statistics, and returns the explanation to send to the evicted
+   * client.
+   */
   noteEviction(owner: Owner, bytes: number): string;
 }
 
-/** The memory that a node holds for one connection. Every charge must be released again. */
+/**
+ * Tracks the memory that a node holds for one connection. Charging adds bytes to the account, and
+ * every charge must later be released. The bytes also count against the account's owner (the
+ * client's user), and against a `Pool`: a fixed amount of memory that several users share.
+ */
 export class Account implements PoolAccount {
   readonly usage: Usage = new Usage();
   readonly waiters: Set<Waiter> = new Set();
@@ -81,8 +88,8 @@ export class Account implements PoolAccount {
   }
 
   /**
-   * The most memory that this account can get by waiting. It excludes the memory of open
-   * connections and watches, because waiting does not free that.
+   * The most memory that this account can get by waiting for other requests to finish. It excludes
+   * the memory of open connections and watches, which is freed only when they close.
    */
   get attainableBytes(): number {
     const { capacityBytes, usage: pool } = this.#pool;
@@ -205,7 +212,10 @@ export class Account implements PoolAccount {
     return reservation;
   }
 
-  /** Whether `need` fits now, if necessary after evicting stalled or much larger clients. */
+  /**
+   * Whether the pool has room for `need` now. If necessary, this first evicts clients that are
+   * stalled, or that hold much more memory than this one.
+   */
   tryMakeRoom(need: MemoryNeed): boolean {
     return !this.isClosed && (this.#pool.fits(this, need) || this.#evictFor(need));
   }

@@ -9,7 +9,7 @@ const MIB = 1024 * 1024;
 const UNAUTHENTICATED_MIN_BYTES = 8 * MIB;
 const UNAUTHENTICATED_MAX_BYTES = 32 * MIB;
 
-/** How many users `largestUsers` returns: those that hold the most memory. */
+/** How many of the users that hold the most memory are listed by `largestUsers`. */
 export const LARGEST_USERS_COUNT = 5;
 
 export interface MemoryBudgetOptions {
@@ -31,7 +31,9 @@ export class MemoryBudget {
   readonly totalBytes: number;
   readonly authenticatedPool: Pool;
   readonly unauthenticatedPool: Pool;
+  /** How many requests for memory were refused, by what the memory was for. */
   readonly refusals: Map<MemoryUse, number> = new Map(MEMORY_USES.map((use) => [use, 0]));
+  /** How many connections were closed to free memory. */
   evictions = 0;
   readonly #onShortage: MemoryBudgetOptions["onShortage"];
   readonly #operations: BudgetOperations;
@@ -79,7 +81,7 @@ export class MemoryBudget {
     this.unauthenticatedPool.stop();
   }
 
-  /** An owner of the kind `stranger` is a client that has not authenticated. */
+  /** Chooses the pool for a client. The kind `stranger` means that the client has not authenticated. */
   #poolOf({ kind }: Owner): Pool {
     return kind === "stranger" ? this.unauthenticatedPool : this.authenticatedPool;
   }

@@ -8,15 +8,22 @@ import { CONNECTION_ALLOWANCE_BYTES, canGrant, maxRequestBytes, Usage } from "./
  */
 const EVICT_AFTER_MS = 500;
 /**
- * A request that has waited this long for memory is refused. This also ends any deadlock between
- * waiters.
+ * A request that has waited this long for memory is refused. This also ends any deadlock in which
+ * requests wait for each other's memory.
  */
 export const WAIT_MAX_MS = 4000;
-/** A client is stalled if it has neither read a reply nor finished a request for this long. */
+/**
+ * A client is stalled if it has made no progress in reading a reply or sending a request for this
+ * long.
+ */
 const STALLED_MS = 2000;
+/** How often the pool checks for requests that have waited too long. */
 const SWEEP_INTERVAL_MS = 100;
 
-/** One user's memory usage over all of its connections. Each connection has its own account. */
+/**
+ * One user's memory usage over all of the user's connections. Each connection's own usage is
+ * tracked in a {@link PoolAccount}.
+ */
 export interface User {
   readonly owner: Owner;
   readonly usage: Usage;
@@ -35,19 +42,20 @@ export interface User {
 export interface PoolAccount {
   readonly usage: Usage;
   readonly user: User;
-  /** In order of arrival. */
+  /** The connection's requests that are waiting for memory, in order of arrival. */
   readonly waiters: Set<Waiter>;
   /** When the client last made progress in reading a reply or sending a request. */
   readonly lastProgressAtMs: number;
   evict(): void;
 }
 
+/** A request that is waiting for memory. */
 export interface Waiter {
   readonly use: MemoryUse;
   readonly bytes: number;
   /**
-   * Whether the request keeps a lease alive or frees space in the store, and so may use the pool's
-   * reserve.
+   * Whether the request keeps a lease alive or frees space in the store. Such a request may use
+   * memory that the pool withholds from ordinary requests.
    */
   readonly isEssential: boolean;
   readonly isUpload?: boolean;
@@ -67,8 +75,9 @@ export type MemoryNeed = Pick<
 >;
 
 /**
- * Memory shared by a set of users. The pool tracks each user's usage, queues requests that must
- * wait, and chooses which connections to evict.
+ * A limited amount of memory, shared by a set of users. The pool tracks each user's usage, and
+ * queues the requests that do not fit. When memory is short, the pool chooses which connections to
+ * evict (disconnect).
  */
 export class Pool {
   readonly capacityBytes: number;
@@ -134,7 +143,10 @@ export class Pool {
     return canGrant(demand, this.capacityBytes, this.capacityBytes - this.usage.total + freedBytes);
   }
 
-  /** Disconnects the largest connections of the largest user, until the pool is within its capacity. */
+  /**
+   * While the pool is over its capacity, picks the user that holds the most memory, and disconnects
+   * the connection that holds the most of that memory.
+   */
   evictUntilWithinCapacity(): void {
     while (this.usage.total > this.capacityBytes) {
       const victim = mostReclaimable(mostReclaimable(this.users.values())?.accounts ?? []);
@@ -176,8 +188,10 @@ export class Pool {
   }
 
   /**
-   * Registers a loan of spare memory: `recall` is called when a request needs that memory. Returns
-   * a function that ends the loan, or null if requests are already waiting. See `Account.borrow`.
+   * Records that a connection has borrowed spare memory, which makes the connection faster but is
+   * not required. When a request needs memory, the pool calls `recall`, which must release the
+   * borrowed memory. Returns a function that unregisters `recall`. Returns null, refusing the loan,
+   * if requests are already waiting. See `Account.borrow`.
    */
   lend(recall: () => void): (() => void) | null {
     if (this.#blockedAccounts.size > 0) return null;
@@ -238,7 +252,10 @@ export class Pool {
     return user !== null && holdsTwiceAsMuch ? mostReclaimable(user.accounts) : null;
   }
 
-  /** Deferred, because memory may be released in the middle of applying an entry. */
+  /**
+   * Schedules a pass that grants memory to waiters. The pass does not run immediately, because
+   * memory may be released while a Raft log entry is being applied.
+   */
   #grantSoon(): void {
     if (this.#isGrantScheduled) return;
     this.#isGrantScheduled = true;

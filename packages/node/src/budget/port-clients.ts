@@ -2,16 +2,16 @@ import type { MemoryBudget } from "./memory-budget.ts";
 import type { Owner } from "./shares.ts";
 
 /**
- * On a full port, this many extra unauthenticated connections are allowed, so that an administrator
- * can still log in.
+ * When a port has reached its connection limit, this many extra unauthenticated connections are
+ * allowed, so that an administrator can still log in.
  */
 const EXTRA_UNAUTHENTICATED_SLOTS = 8;
 
 /** An established connection of a client. */
 export interface PortClient {
   /**
-   * Who is currently using the connection: a `stranger` (not authenticated), an ordinary `user`, or
-   * a `privileged` member or administrator.
+   * Who is currently using the connection. The owner's `kind` is `stranger` if not authenticated,
+   * `privileged` for a cluster member or an administrator, and otherwise `user`.
    */
   ownerKind(): Owner;
   disconnect(): void;
@@ -57,8 +57,8 @@ export class PortClients {
   }
 
   /**
-   * A user loses its newest connection, because the older ones are more likely to hold leases and
-   * watches.
+   * Picks the connection to close, if any. A user loses its newest connection, because the older
+   * ones are more likely to hold leases and watches.
    */
   #chooseVictim(added: PortClient): PortClient | undefined {
     const { unauthenticated, largestGroup } = this.#groupByUser();

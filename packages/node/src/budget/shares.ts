@@ -26,9 +26,12 @@ export type MemoryUse = (typeof MEMORY_USES)[number];
 
 /** The user that an account's memory counts against. */
 export interface Owner {
-  /** A `stranger` has no valid credentials. Members and administrators are `privileged`. */
+  /**
+   * `stranger` means an unauthenticated client. `privileged` means a cluster member or an
+   * administrator.
+   */
   readonly kind: "stranger" | "user" | "privileged";
-  /** The user's name, or the client's host if it has none. */
+  /** The user's name. For a client without a user name, the client's host. */
   readonly name: string;
 }
 
@@ -79,9 +82,11 @@ export interface MemoryRequest {
    */
   readonly userHoldsLittle: boolean;
   /**
-   * For an upload (a large request that arrives in parts), the bytes held by the same user's other
-   * uploads in progress. Null for any other request. Also null if slow uploads hold most of those
-   * bytes, so that slow uploads do not block new ones.
+   * Used to limit a user's concurrent uploads. An upload is a large request that arrives in parts.
+   * The value is the memory held by the user's other uploads in progress.
+   *
+   * Null means that the limit does not apply. Either this request is not an upload, or most of that
+   * memory belongs to slow uploads, which must not block new ones.
    */
   readonly otherUploadsBytes: number | null;
 }
@@ -130,9 +135,10 @@ export function canGrant(
   }
   const reserveBytes = ESSENTIAL_RESERVE_FRACTION * capacityBytes;
   if (request.otherUploadsBytes === 0) {
-    // None of the user's other uploads is in progress, but some may be waiting with their first
-    // bytes buffered. Those bytes are freed only when an upload is served. Leave them out of the
-    // margin, or they could keep every upload from starting.
+    // The user has no other upload in progress, but some uploads may be waiting with their first
+    // bytes buffered. Buffered bytes normally increase the required margin, and are freed only
+    // after their upload is granted memory. Ignore them here, or the waiting uploads could block
+    // each other forever.
     const waivedBytes = (accountUsage.requests + userUsage.requests) / 4;
     if (freeBytes - bytes >= marginBytes - waivedBytes + reserveBytes) return true;
   } else if (
@@ -154,10 +160,10 @@ function fitsLongLivedLimit(
   { use, bytes, accountUsage, userUsage }: MemoryRequest,
   capacityBytes: number,
 ): boolean {
-  // The limit is normally half of the pool. For `connections` it is 5/8, so that a user who has
-  // reached half can still connect. Lease keep-alive streams also count as `connections`, so one
-  // connection could use up that extra room. To prevent this, a connection that holds over a
-  // quarter of the pool gets only the normal limit.
+  // The limit is normally half of the pool. For `connections` it is 5/8, so that a user at the
+  // normal limit can still connect. But lease keep-alive streams also count as `connections`, so
+  // one connection with many streams could use up that extra eighth. To prevent this, a connection
+  // that holds over a quarter of the pool gets only the normal limit.
   const share =
     use === "connections" && accountUsage.longLivedBytes <= capacityBytes / 4 ? 5 / 8 : 1 / 2;
   return userUsage.longLivedBytes + bytes <= share * capacityBytes;
@@ -176,7 +182,10 @@ export function maxAttainableBytes(
   return maxRequestBytes(capacityBytes) - Math.ceil(longLivedWithMarginBytes / 1.5);
 }
 
-/** The most that one request can get, from an empty pool. */
+/**
+ * The most memory that one request can get from an unused pool. The divisor is 1.5 because
+ * {@link canGrant} requires a margin of half the request's size.
+ */
 export function maxRequestBytes(capacityBytes: number): number {
   return Math.floor((capacityBytes * (1 - ESSENTIAL_RESERVE_FRACTION)) / 1.5);
 }

@@ -4,8 +4,9 @@ import { DEFAULT_STORE_LIMITS } from "../kv/state/store-limits.ts";
 const MIB = 1024 * 1024;
 
 /*
- * The sizing rule: a node's peak memory stays below `BASE_MEMORY_BYTES` +
- * `MEMORY_BYTES_PER_QUOTA_BYTE` * quota. See docs/guides/sizing.md.
+ * The quota is the maximum size of the key-value store. This file derives the default quota from
+ * the memory limit, using the sizing rule in docs/guides/sizing.md:
+ * peak memory < `BASE_MEMORY_BYTES` + `MEMORY_BYTES_PER_QUOTA_BYTE` * quota
  */
 const BASE_MEMORY_BYTES = 320 * MIB;
 const MEMORY_BYTES_PER_QUOTA_BYTE = 3;
@@ -36,9 +37,9 @@ export function memoryLimitBytes(): number {
 }
 
 /**
- * The default store quota, chosen to fit the memory limit. A store that outgrew the memory would
- * get every member killed at the same time, and again at each start, so that nobody could even
- * delete keys.
+ * The default quota, chosen to fit the memory limit. If the store outgrew that limit, all members
+ * would run out of memory at the same time, and again at each restart. Nobody could then delete
+ * keys to recover.
  */
 export function defaultQuotaFor(limitBytes: number): Pick<StoreLimits, "maxBytes" | "keyMinBytes"> {
   if (limitBytes === Infinity) return { maxBytes: DEFAULT_STORE_LIMITS.maxBytes };
@@ -73,9 +74,9 @@ export function clientBudgetFor(limitBytes: number, quotaBytes: number): number 
 }
 
 /**
- * How far V8 lets the heap and its buffers grow between full collections, in percent. At 300,
- * garbage can reach three times the client budget. That would not fit a small memory limit, so
- * smaller limits get a lower percentage.
+ * How far V8 lets the heap and its buffers grow between full garbage collections, in percent. With
+ * 300% growth, uncollected garbage can reach three times the memory allowed for clients. That would
+ * exceed a small memory limit, so smaller limits get a lower percentage.
  */
 export function heapGrowthPercent(limitBytes: number): number {
   return limitBytes < 1024 * MIB ? 100 : limitBytes < 2048 * MIB ? 200 : 300;

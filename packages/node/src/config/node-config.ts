@@ -169,10 +169,12 @@ const NESTED_OBJECT_CHECKS: [string, Check][] = [
 ];
 
 /**
- * The check for each field of a `NodeConfig`, in the order in which `buildNodeConfig` creates the
- * fields. The nested objects `storeLimits` and `security` are each checked as a whole. To put their
- * checks at the right position, each setting of the `storeLimits` group is replaced by
- * `NESTED_OBJECT_CHECKS`. The map drops the resulting duplicates.
+ * The validator for each field of a `NodeConfig`, in the order in which `buildNodeConfig` creates
+ * the fields.
+ *
+ * The nested objects `storeLimits` and `security` have one validator each, instead of one per
+ * setting. Both validators are inserted where the first `storeLimits` setting appears. Later
+ * `storeLimits` settings insert them again, which does not change the map.
  */
 const FIELD_CHECKS = new Map(
   Object.values(SETTINGS).flatMap(({ field, group, presence, check, default: value }) => {

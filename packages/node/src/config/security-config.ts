@@ -3,7 +3,11 @@ import type { ConfigFault } from "./config-error.ts";
 import type { Parsed } from "./parsed.ts";
 import { show } from "./parsed.ts";
 
-/** Where a node's certificate comes from. All paths are absolute. */
+/**
+ * Where a node's certificate comes from. With `clusterKey`, the node issues its own certificate
+ * from the cluster key: a file with the cluster's CA certificate and private key. All paths are
+ * absolute.
+ */
 export type TlsSource =
   | {
       readonly kind: "clusterKey";
@@ -44,7 +48,10 @@ export interface SecurityValues {
 const REQUIRED_EXTERNAL_CA_SETTINGS = ["tls-cert", "tls-key", "tls-ca"] as const;
 const EXTERNAL_CA_SETTINGS = [...REQUIRED_EXTERNAL_CA_SETTINGS, "tls-crl"] as const;
 
-/** The settings that name a file. In a configuration file they are relative to that file. */
+/**
+ * The settings whose values are file paths. A relative path in a configuration file is resolved
+ * against the directory of that configuration file.
+ */
 export const TLS_FILE_SETTINGS: readonly string[] = ["cluster-key", ...EXTERNAL_CA_SETTINGS];
 
 /** Whether a certificate can hold `name`: an IP address, or an ASCII host name such as `*.example`. */

@@ -39,10 +39,14 @@ export interface NodeConfig extends EtcdConfig {
   /** All members, sorted by id. The list must include this node, unless `autoJoin` is set. */
   readonly initialCluster: readonly Member[];
   /**
-   * Create the data directory. Fails if it exists: a node gets its identity only once (Raft §5.2).
+   * Create the data directory for a member of a new cluster. Fails if the directory is already
+   * initialized, because a node that started afresh could vote twice in one term (Raft §5.2).
    */
   readonly bootstrap: boolean;
-  /** Create the data directory with no members. The node then waits to be added to a cluster. */
+  /**
+   * Create the data directory with an empty member list. The node then waits to be added to a
+   * cluster.
+   */
   readonly join: boolean;
   /**
    * If the node has no data, it joins the existing cluster. If there is no cluster yet, it waits
@@ -50,12 +54,15 @@ export interface NodeConfig extends EtcdConfig {
    */
   readonly autoJoin?: boolean;
   /**
-   * How long a member that lost its data must be silent before it is replaced automatically. The
-   * replacement is the node that restarted under the same name with an empty data directory. A
-   * value of 0 disables automatic replacement. Default: 30 seconds.
+   * A node that lost its data restarts under the same name with an empty data directory. The
+   * cluster automatically replaces the old member with that node once it has not heard from the old
+   * member for this long. A value of 0 disables automatic replacement. Default: 30 seconds.
    */
   readonly autoReplaceMs?: number;
-  /** After an upgrade, the cluster keeps its data format until an operator finishes the upgrade. */
+  /**
+   * After the nodes are upgraded to a new release, the cluster keeps the old data format until an
+   * operator runs `quorate finish-upgrade`.
+   */
   readonly holdUpgrades?: boolean;
   /**
    * The absolute path of a module that exports your own state machine. The daemon and `startNode`
@@ -86,8 +93,9 @@ export interface NodeConfig extends EtcdConfig {
   readonly plainElections?: boolean;
   /**
    * After hearing from a quorum, the leader serves reads on its own for a short time, called its
-   * lease (Diss. §6.4.1). All members must agree on this setting. Reads stay linearizable only if
-   * no member's clock runs more than 10% faster than another's, and no machine is suspended.
+   * lease (Raft dissertation §6.4.1). All members must agree on this setting. Reads stay
+   * linearizable only if no member's clock runs more than 10% faster than another's, and no machine
+   * is suspended.
    */
   readonly leaseReads: boolean;
   /** Bytes of applied entries that trigger a snapshot (Raft §7). */
@@ -146,12 +154,14 @@ interface SettingSpec<T> extends ValueType<T> {
   /** The nested object of `NodeConfig` that holds the field. Absent for a top-level field. */
   readonly group?: NestedConfigKey;
   /**
-   * Whether the field is always present in a `NodeConfig`. Leave this unset when adding a setting,
-   * because existing programs build configurations without the new field.
-   * - Unset: the field is present only if the user gave the setting.
-   * - `filled`: `parseNodeConfig` always sets the field.
-   * - `required`: `parseNodeConfig` always sets the field, and so must a program that builds a
-   * `NodeConfig` by hand.
+   * When the setting's field is present in a `NodeConfig`.
+   * - Unset: only if the user gave the setting.
+   * - `filled`: `parseNodeConfig` always sets the field, using the default if necessary. A
+   * hand-built `NodeConfig` may omit it.
+   * - `required`: always, even in a hand-built `NodeConfig`.
+   *
+   * Leave `presence` unset for a new setting, because existing programs build configurations
+   * without the new field.
    */
   readonly presence?: "filled" | "required";
 }

@@ -19,10 +19,14 @@ import { show } from "./parsed.ts";
 export const LOG_LEVELS = ["silent", "fatal", "error", "warn", "info", "debug", "trace"] as const;
 export type LogLevel = (typeof LOG_LEVELS)[number];
 
+/** A validation function, and a description of the valid values for use in error messages. */
 export type Check = readonly [isValid: (value: unknown) => boolean, expected: string];
 
 export interface ValueType<T> {
-  /** The value's placeholder in the help. Null for a switch, which takes no value. */
+  /**
+   * The word that stands for the value in `--help`, such as `FILE`. Null for a boolean flag, which
+   * takes no value.
+   */
   readonly placeholder: string | null;
   /** The smallest and the largest value of a number. */
   readonly range?: readonly [min: number, max: number];

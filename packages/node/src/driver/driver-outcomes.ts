@@ -33,8 +33,10 @@ export type ProposalOutcome<Result> =
     };
 
 /**
- * The outcome of a membership change. `applied`: its entry is committed; if that is a joint
- * configuration, any leader completes the change (Raft §6). `refused`: nothing has changed.
+ * The outcome of a membership change.
+ * - `applied`: the configuration entry is committed. If it holds a joint configuration, the current
+ * leader or a later one completes the change (Raft §6).
+ * - `refused`: nothing has changed.
  */
 export type ChangeOutcome = ProposalOutcome<null> | ChangeRefusal;
 
@@ -48,7 +50,7 @@ export type ReadOutcome =
   | {
       readonly kind: "failed";
       readonly code: "noLeader" | "leadershipLost" | "stopping";
-      /** Present if the code alone would mislead. */
+      /** An explanation of the failure. Present only if `code` alone would be misleading. */
       readonly message?: string;
       readonly leaderId: NodeId | null;
     };
@@ -94,9 +96,15 @@ export interface SnapshotStatus {
   readonly failure?: string | null;
 }
 
-/** Hooks for events and metrics. They run synchronously in the driver, so they must be fast. */
+/**
+ * Hooks for events and metrics. The driver, which runs the Raft core and performs its I/O, calls
+ * them synchronously, so they must be fast.
+ */
 export interface DriverObserver<Result = unknown> {
-  /** Called once per step, with the core's state after the previous step and after this one. */
+  /**
+   * Called each time the driver has advanced the Raft core by one step. `before` is the core's
+   * state after the previous step, and `after` is its state now.
+   */
   onStep?(before: RaftView, after: RaftView): void;
   onMessageReceived?(from: NodeId, message: RaftMessage): void;
   /** Called before the message is handed to the transport. */

@@ -56,17 +56,19 @@ export class DriverSnapshots {
   readonly #sender: SnapshotSender;
   readonly #receiver: SnapshotChunkReceiver;
   readonly #restorer: SnapshotRestorer;
-  /** The durable snapshot. */
+  /** The last index and term of the snapshot that is on disk. */
   #storedPoint: SnapshotPoint;
   #storedBytes: number;
   /**
-   * A received snapshot. It is loaded into the state machine once storage has durably recorded it
-   * as the current snapshot.
+   * The last index and term of a received snapshot that is not yet loaded into the state machine.
+   * Loading starts once storage has durably recorded that snapshot as the current one.
    */
   #pendingInstall: SnapshotPoint | null = null;
   /**
-   * Why the latest snapshot failed verification. If that snapshot came from the leader, it is no
-   * longer needed once the commit index reaches `clearAtIndex`, and the failure is then cleared.
+   * Why the latest snapshot failed verification. The failure is forgotten when the commit index
+   * reaches `clearAtIndex`. For a snapshot from the leader, that is the snapshot's last index,
+   * because this node then no longer needs the snapshot. For this node's own snapshot, it is
+   * Infinity.
    */
   #lastRejection: { readonly failure: string; readonly clearAtIndex: LogIndex } | null = null;
 
@@ -144,10 +146,10 @@ export class DriverSnapshots {
   }
 
   /**
-   * Whether the log must stop growing until the snapshot being written has made more progress.
-   * During a snapshot, the log may grow by `allowedSoFarBytes`, which rises as more of the snapshot
-   * is written. Low-volume clients may exceed that allowance by `LOG_RESERVE_BYTES`. The log is
-   * full when that reserve is used up too.
+   * Whether the log must stop growing until more of the current snapshot has been written. While a
+   * snapshot is being written, the log may grow by `allowedSoFarBytes`, a limit that rises with the
+   * snapshot's progress. A further `LOG_RESERVE_BYTES` is reserved for clients that write little.
+   * The log is full when that reserve is used up too.
    */
   get isLogFull(): boolean {
     const growth = this.logGrowth;
@@ -232,8 +234,8 @@ export class DriverSnapshots {
   }
 
   /**
-   * Tries to begin a snapshot because the stored snapshot's file was lost, unless another snapshot
-   * is about to replace that file.
+   * Call when the stored snapshot's file has been lost. Tries to start a new snapshot, unless
+   * another snapshot is already about to replace the lost file.
    */
   retake(): void {
     const { core, stateMachine } = this.#options;

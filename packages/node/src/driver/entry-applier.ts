@@ -32,8 +32,8 @@ export class EntryApplier<Result> {
   #lastApplied: LogIndex;
   #backlog = NO_ENTRIES;
   /**
-   * True while a snapshot is being installed. The application's state may be half loaded, so even a
-   * read at an applied index must wait.
+   * True while a snapshot is being installed. The state machine may be half loaded, so all reads
+   * must wait, even those whose read index has been applied.
    */
   #awaitsSnapshot = false;
 
@@ -57,7 +57,7 @@ export class EntryApplier<Result> {
     return this.hasBacklog && !this.isPaused;
   }
 
-  /** Applies the backlog and then `committed`, as far as one event loop iteration allows. */
+  /** Applies the backlog and then `committed`, until the work budget is spent. */
   applyBatch(committed: readonly LogEntry[], leaderId: NodeId | null): void {
     const { stateMachine, observer } = this.#options;
     const entries = this.hasBacklog ? this.#backlog.concat(committed) : committed;

@@ -16,10 +16,11 @@ interface SentRound {
 /**
  * The period in which a leader may serve reads without a round trip (Diss. §6.4.1). A voter that
  * receives a heartbeat votes for no other node for one election timeout. So once a quorum has
- * acknowledged a round of heartbeats, no other leader can be elected for that long. The lease
- * starts at a time taken before the round was sent. It uses this node's clock, which keeps running
- * while the machine is suspended. It assumes that no member's clock runs more than 10 % faster than
- * another's.
+ * acknowledged a round of heartbeats, no other leader can be elected for that long.
+ *
+ * The leader reads its clock before it sends a round, and measures the lease from that moment. This
+ * clock keeps running while the machine is suspended. The lease is safe only if no member's clock
+ * runs more than 10 % faster than another's.
  */
 export class LeaderLease {
   readonly #durationMs: number;

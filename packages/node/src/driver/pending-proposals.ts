@@ -29,8 +29,8 @@ export class PendingProposals<Result> {
   readonly #byIndex = new SequenceMap<PendingProposal<Result>>();
   readonly #timeoutTicks: number;
   /**
-   * The term in which this node, as the current leader, has been adding proposals. They have no
-   * deadline yet. Null once that leadership has ended.
+   * The term of the most recently added proposal, as long as this node is still the leader in that
+   * term. Otherwise null. Proposals of this term have no deadline.
    */
   #leaderTerm: Term | null = null;
   #earliestDeadlineTick = Number.POSITIVE_INFINITY;
@@ -44,7 +44,7 @@ export class PendingProposals<Result> {
     return this.#byIndex.size;
   }
 
-  /** `done` is called once, by one of the other methods. */
+  /** Tracks a proposal that was appended at `index`. `done` is called once, later, with the outcome. */
   add(index: LogIndex, term: Term, nowTick: number, done: OutcomeCallback<Result>): void {
     this.noteLeadership(term, nowTick);
     const displaced = this.#byIndex.get(index);
@@ -56,8 +56,9 @@ export class PendingProposals<Result> {
   }
 
   /**
-   * `leaderTerm` is the term in which this node now leads, or null if it does not lead. Starts the
-   * timeout of the proposals from any other term.
+   * Starts the timeout of the pending proposals if this node no longer leads in the term in which
+   * they were proposed. `leaderTerm` is the term in which this node now leads, or null if it is not
+   * the leader.
    */
   noteLeadership(leaderTerm: Term | null, nowTick: number): void {
     if (this.#leaderTerm === null || this.#leaderTerm === leaderTerm) return;

@@ -41,13 +41,13 @@ const STOP_POLL_MS = 20;
 export type { CreateCore } from "./driver-options.ts";
 
 /**
- * Connects a Raft core to its I/O interfaces (ports): storage, transport and clock. Inputs are
- * passed to the core immediately. Its output is processed once per event loop iteration, so that
- * everything that arrived in one iteration shares one write per socket and one disk sync. Inputs
- * continue while a batch is being persisted.
+ * Connects a Raft core to its I/O: storage, transport and clock. Inputs are passed to the core
+ * immediately. The core's output is processed once per event loop iteration, in `#step`. So
+ * everything that arrived in one iteration shares one write per socket and one disk sync. The core
+ * keeps receiving inputs during a disk write.
  *
- * Only the ports are asynchronous. A violated invariant is thrown from the port's callback, and the
- * process must then terminate.
+ * The core and the driver run synchronously inside I/O and timer callbacks. If an invariant is
+ * violated, the exception escapes from such a callback, and the process must then terminate.
  */
 export class RaftDriver<Result> {
   readonly #core: RaftCore;
@@ -121,8 +121,9 @@ export class RaftDriver<Result> {
       },
       tick: () => this.#tick(),
       quietTickReceiver: {
-        // An idle node skips ticks that would change nothing. The teaching mode, `plainElections`,
-        // never skips ticks, because it displays the election timer, which would appear frozen.
+        // An idle node skips "quiet" ticks, which would only advance its timers. With
+        // `plainElections`, a setting for teaching Raft, no tick is skipped: the election timer is
+        // on screen, and would appear frozen.
         quietTicks: () =>
           config.plainElections === true || this.#needsTicks() ? 0 : this.#core.quietTicks,
         onSkipped: (count) => {
@@ -203,7 +204,10 @@ export class RaftDriver<Result> {
     void this.stop(isStuck);
   }
 
-  /** Resolves with false if the disk is stuck with a batch in flight. */
+  /**
+   * Waits for the disk write in flight, if any. Resolves with true once that write has finished, or
+   * with false if the disk is stuck.
+   */
   #whenIdle(isStuck: () => boolean): Promise<boolean> {
     if (!this.#persistInFlight) return Promise.resolve(true);
     return new Promise((resolve) => {
@@ -241,10 +245,11 @@ export class RaftDriver<Result> {
   }
 
   /**
-   * Schedules one call of the callback `propose`, for when all input of this event loop iteration
-   * has been received. The callback's proposals then share that iteration's socket and disk writes.
-   * If earlier entries are still in flight, the call is delayed until they are locally durable or
-   * committed, but at most until the next tick (decision 0011).
+   * Calls `propose` once, after all input of this event loop iteration has been received. The
+   * entries that the callback proposes then share that iteration's socket and disk writes. If
+   * earlier entries are still being written, the call waits until they are locally durable or
+   * committed, but at most until the next tick
+   * (docs/internals/decisions/0011-changes-share-an-entry.md).
    */
   beforeNextBatch(propose: () => void): void {
     this.#queuedProposers.push(propose);
@@ -289,9 +294,10 @@ export class RaftDriver<Result> {
   }
 
   /**
-   * An applied index at which the state machine may be read linearizably in this event loop
-   * iteration, without a round trip (Diss. §6.4.1). If null, use {@link RaftDriver.readIndex}.
-   * Always null unless `leaseReads` is set and this node is the leader.
+   * Tries to allow a linearizable read under the leader's lease, without a round trip (Raft
+   * dissertation §6.4.1). Returns the read index, which is already applied. The caller must read in
+   * this event loop iteration. If the result is null, use {@link RaftDriver.readIndex}. The result
+   * is always null unless `leaseReads` is set and this node is the leader.
    */
   leaseRead(): LogIndex | null {
     if (this.#stopping || this.#lease?.isValid(this.#clock.nowMs()) !== true) return null;
@@ -351,8 +357,9 @@ export class RaftDriver<Result> {
   }
 
   /**
-   * The core's state. The core counts an entry as applied once it has handed it out, so
-   * `lastApplied` is corrected to exclude the applier's backlog.
+   * A copy of the core's state. The core counts an entry as applied as soon as it outputs the
+   * entry, but the state machine may apply the entry later. So `lastApplied` is corrected to
+   * exclude entries that are still waiting.
    */
   view(): RaftView {
     const view = this.#core.view();
@@ -360,7 +367,10 @@ export class RaftDriver<Result> {
     return { ...view, lastApplied: Math.max(view.snapshotIndex, this.lastApplied) };
   }
 
-  /** A subset of {@link RaftDriver.view} that is read without copying. */
+  /**
+   * Some fields of {@link RaftDriver.view}, read directly from the core. This is cheaper than a
+   * copy, but the values change as the core runs.
+   */
   get live(): LiveView {
     return this.#core;
   }
@@ -487,8 +497,9 @@ export class RaftDriver<Result> {
   }
 
   /**
-   * Whether the driver needs every tick on time, for its own timeouts or for the leader lease,
-   * which treats a gap between ticks as a stall.
+   * Whether no tick may be skipped. The driver counts ticks for its own timeouts. The leader lease
+   * also needs every tick, because a long gap between ticks looks as if the process had been
+   * paused.
    */
   #needsTicks(): boolean {
     if (this.#lease !== null && this.#core.role === "leader") return true;
@@ -534,8 +545,8 @@ export class RaftDriver<Result> {
     this.#stepScheduled = true;
     this.#clock.soon(() => {
       this.#ticks.wake();
-      // Run the proposers while `#stepScheduled` is still true: this step handles their proposals,
-      // so they need not schedule another.
+      // Run the queued callbacks while `#stepScheduled` is still true. This step will handle their
+      // proposals, so they need not schedule another step.
       if (!this.#isDiskBusy()) this.#runQueuedProposers();
       this.#stepScheduled = false;
       if (!this.#stopping) this.#step();
@@ -640,10 +651,13 @@ export class RaftDriver<Result> {
   }
 
   /**
-   * Stops the core from handing out committed entries while the applier has a backlog, while a
-   * snapshot is being installed, or while this node is a follower with a full log. Such a follower
-   * soon stops acknowledging entries, which bounds its log. A leader keeps applying with a full
-   * log, to serve reads and lease renewals.
+   * Tells the core to stop outputting committed entries while any of these holds:
+   * - Earlier entries are still waiting to be applied.
+   * - A snapshot is being installed.
+   * - This node is a follower, and its log has reached its size limit. A follower with too many
+   * unapplied entries accepts no more, so pausing stops the log's growth.
+   *
+   * A leader keeps applying even with a full log, to serve reads and lease renewals.
    */
   #pauseOrResumeApplying(): void {
     const isFollowerLogFull = this.#snapshots.isLogFull && this.#core.role !== "leader";

@@ -13,22 +13,26 @@ interface Dependencies {
 }
 
 /**
- * Computes an upper bound on the age of a node's state, for stale reads.
+ * Computes an upper bound on how out of date a node's state is (its age), for stale reads.
  *
  * A message from the leader carries the leader's commit index. Once this node has applied that
  * index, its state is as fresh as the message. The leader may have been replaced without knowing
- * it, but it steps down if no majority has replied for an election timeout (check-quorum, Diss.
- * §6.2). So the bound is the time since the message arrived, plus one election timeout. The
- * message's transit time is small in comparison, and is ignored.
+ * it, but it steps down if no majority has replied for an election timeout (check-quorum, Raft
+ * dissertation §6.2). So the bound is the time since the message arrived, plus one election
+ * timeout. The message's transit time is small in comparison, and is ignored.
  *
- * That bound does not hold after a stall of the process or the machine, or after a partition heals.
- * The first messages that are then read were sent long ago, and the leader may have changed since.
- * So the reported age keeps growing until a linearizable read proves the state fresh.
+ * That bound does not hold after a stall: a pause of the process or the machine, or a partition
+ * from the leader. The first messages to arrive afterwards may have been sent long ago, by a leader
+ * that has since been replaced. So the reported age keeps growing until a linearizable read shows
+ * that the state is up to date.
  */
 export class ReadFreshness {
   readonly #node: Dependencies;
   #lastKnownFreshMs: number | null = null;
-  /** The oldest message whose commit index has not been applied yet. */
+  /**
+   * The oldest commit index from the leader that this node has not applied yet, and when it
+   * arrived.
+   */
   #unappliedCommit: { readonly index: LogIndex; readonly atMs: number } | null = null;
   #lastActiveMs: number | null = null;
   /** When the last message from the leader arrived. */
@@ -45,9 +49,10 @@ export class ReadFreshness {
   }
 
   /**
-   * Call after each step of the core. A long gap between two steps is a stall. Starts a
-   * linearizable read to prove the state fresh in two cases: after a stall, and on a new leader
-   * that no quorum has confirmed yet.
+   * Call each time the Raft core has handled an input. A long gap between two calls counts as a
+   * stall. Starts a linearizable read to confirm that the state is up to date, in two cases: after
+   * a stall, and on a new leader whose heartbeats no quorum has acknowledged yet (`confirmedRound`
+   * is 0).
    */
   onStep({ role, confirmedRound }: LiveView): void {
     const nowMs = this.#detectStallAndGetTime();

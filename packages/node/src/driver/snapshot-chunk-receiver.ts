@@ -18,7 +18,7 @@ export interface SnapshotChunkReceiverOptions {
   readonly onStored: (chunk: SnapshotChunk, nextOffset: number) => void;
   /** The whole snapshot is durable and verified. Returns whether it will be installed. */
   readonly onReceived: (chunk: SnapshotChunk) => boolean;
-  /** The snapshot failed verification, and must be received again. */
+  /** Called if the received file is corrupt. The snapshot must be received again. */
   readonly onDamaged: (from: NodeId, name: SnapshotName) => void;
   /** The snapshot arrived intact, but the state machine could not load it. It is deleted. */
   readonly onRejected: (from: NodeId, name: SnapshotName, reason: string) => void;
@@ -35,6 +35,7 @@ interface IncomingSnapshot {
   storedBytes: number;
   /** A file operation is in flight. */
   isIoInFlight: boolean;
+  /** Whether this transfer has finished or was abandoned. */
   hasEnded: boolean;
 }
 
@@ -46,7 +47,10 @@ interface IncomingSnapshot {
 export class SnapshotChunkReceiver {
   readonly #options: SnapshotChunkReceiverOptions;
   #incoming: IncomingSnapshot | null = null;
-  /** Operations still in flight on abandoned files. */
+  /**
+   * The number of file operations still in flight for abandoned snapshots. No new snapshot is
+   * accepted until they have completed.
+   */
   #abandonedIoCount = 0;
   /** A received snapshot is being installed. No other is accepted until that is done. */
   #isInstalling = false;
@@ -91,7 +95,10 @@ export class SnapshotChunkReceiver {
     this.#writeNextOrFinish(incoming);
   }
 
-  /** Abandons the incoming snapshot if this node has already committed all that it covers. */
+  /**
+   * Abandons the incoming snapshot if this node has already committed every entry that the snapshot
+   * covers.
+   */
   abandonIfCommitted(commitIndex: LogIndex): void {
     const incoming = this.#incoming;
     if (incoming === null) return;
@@ -175,7 +182,10 @@ export class SnapshotChunkReceiver {
     }, check);
   }
 
-  /** Ends a file operation. Returns whether the file was abandoned in the meantime. */
+  /**
+   * Call when a file operation has completed. If the snapshot was abandoned during the operation,
+   * this aborts the snapshot's file and returns true.
+   */
   #endIoAndCheckAbandoned(incoming: IncomingSnapshot): boolean {
     incoming.isIoInFlight = false;
     if (!incoming.hasEnded) return false;

@@ -100,15 +100,15 @@ export class SnapshotRestorer {
     job.loadedBytes += chunk.length;
     job.loadedChunks += 1;
     const isLast = chunk.length === 0 || job.loadedBytes === reader.totalBytes;
-    // The disk fills the other buffer meanwhile.
+    // Start reading the next chunk into the other buffer before loading this chunk.
     if (!isLast) this.#readChunk(job, job.loadedBytes);
     if (chunk.length > 0) restorer.write(chunk);
     if (isLast) this.#loadApplication(job);
   }
 
   /**
-   * Loads the state of the user's custom state machine, if there is one, and then finishes the
-   * restore.
+   * Loads the state of the application (an optional, user-supplied state machine), and then
+   * finishes the restore.
    */
   #loadApplication(job: RestoreJob): void {
     const { clock } = this.#options;
@@ -118,8 +118,8 @@ export class SnapshotRestorer {
       this.#finish(job);
       return;
     }
-    // Rethrow a failure from a clock callback, like the driver's other fatal errors, and not as a
-    // promise rejection.
+    // If loading fails, throw the error inside a `clock.soon` callback. It then surfaces like the
+    // node's other fatal errors, instead of as a promise rejection.
     void Promise.allSettled([loading]).then(([outcome]) =>
       clock.soon(() => {
         if (this.#job !== job) reader.close();

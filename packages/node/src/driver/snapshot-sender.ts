@@ -16,14 +16,14 @@ export interface SnapshotSenderOptions {
   /** Ticks without a reply after which a chunk is retransmitted. */
   readonly resendTicks: number;
   readonly send: (to: NodeId, message: InstallSnapshot) => void;
-  /** Whether bulk data is still queued or in flight to the follower. */
+  /** Whether snapshot chunks or other large messages are still queued or in flight to the follower. */
   readonly isDelivering: (to: NodeId) => boolean;
   /** Whether a snapshot taken now would discard the entry at `index`. */
   readonly wouldCompact: (index: LogIndex) => boolean;
   readonly onSending: (to: NodeId, name: SnapshotName, totalBytes: number) => void;
 }
 
-/** A follower that was sent a snapshot of `snapshotBytes` in `term`. */
+/** A follower that has received a whole snapshot from this leader during `term`. */
 interface SnapshotRecipient {
   readonly term: Term;
   readonly snapshotBytes: number;
@@ -36,7 +36,11 @@ interface SnapshotRecipient {
   hasExited: boolean;
 }
 
-/** Resend intervals without a reply after which compaction no longer waits for a follower. */
+/**
+ * Log compaction is delayed while a follower catches up from a snapshot. It stops waiting for a
+ * follower that has not replied for this many periods of `resendTicks`, unless the follower may be
+ * busy loading the snapshot.
+ */
 const MAX_SILENT_RESEND_INTERVALS = 10;
 
 /**
@@ -68,10 +72,12 @@ export class SnapshotSender {
   }
 
   /**
-   * Size of the largest snapshot from which a follower is catching up, or null if no follower is. A
-   * follower is catching up while it receives the snapshot, and afterwards while it lacks entries
-   * that a compaction would discard. A follower that has stopped replying counts only if it has the
-   * whole snapshot, because loading it may be blocking the follower's event loop.
+   * The size of the largest snapshot from which a follower is catching up, or null if no follower
+   * is catching up. The size determines how long log compaction may be delayed.
+   *
+   * A follower is catching up while it receives the snapshot, and afterwards while it lacks entries
+   * that a compaction would discard. A follower that has stopped replying is ignored, unless it has
+   * the whole snapshot: loading the snapshot may be blocking its event loop.
    */
   get catchUpSnapshotBytes(): number | null {
     const view = this.#view;
@@ -89,8 +95,8 @@ export class SnapshotSender {
         this.#recipients.delete(id);
         continue;
       }
-      // Go by `matchIndex`, not by what was sent: entries in flight are lost if the connection
-      // breaks.
+      // Measure the follower's progress by `matchIndex`, not by the entries sent. Entries in flight
+      // are lost if the connection breaks.
       const isCatchingUp = hasExited
         ? peer.matchIndex < catchUpIndex && peer.silentTicks < this.#silenceTimeoutTicks
         : peer.matchIndex < catchUpIndex || this.#options.wouldCompact(peer.matchIndex + 1);
@@ -175,8 +181,8 @@ export class SnapshotSender {
         }
       }
     }
-    // Transfers get bandwidth in the order in which they start. The oldest transfer had priority
-    // and still has to start over. So restart it last, to give the others a turn.
+    // A transfer that starts earlier has priority for bandwidth. The oldest of these transfers had
+    // that priority, but did not finish. Restart it last, to give the others a turn.
     const [oldestPeer, ...newerPeers] = peersToRestart;
     for (const peer of newerPeers) this.startTransfer(peer, view);
     if (oldestPeer !== undefined) this.startTransfer(oldestPeer, view);

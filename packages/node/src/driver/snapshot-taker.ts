@@ -15,8 +15,9 @@ import type { SnapshotDiskSpace } from "./snapshot-disk-space.ts";
 export const SNAPSHOT_LOG_DEFAULT_BYTES: number = 32 * 1024 * 1024;
 
 /**
- * While a snapshot is written, the log may grow only by a limited allowance. Writes from low-volume
- * clients may exceed the allowance by this many bytes.
+ * While a snapshot is being written, client writes are throttled so that the log grows only by a
+ * limited number of bytes, called the growth allowance. Clients that write little may exceed the
+ * allowance by this many bytes in total, so that heavy writers do not block them.
  */
 export const LOG_RESERVE_BYTES: number = 8 * 1024 * 1024;
 
@@ -48,9 +49,9 @@ const WRITE_SPEED_FACTOR = 16;
 const CHUNK_UNDER_LOAD_MAX_BYTES = 512 * 1024;
 
 /**
- * When a busy node briefly stops applying entries, a snapshot pauses to leave it the CPU and the
- * disk. A snapshot pauses only after it has written this many bytes, because small snapshots finish
- * quickly anyway.
+ * If a busy node suddenly stops applying entries, it may be short of CPU time or disk bandwidth, so
+ * snapshot writing pauses briefly. A snapshot pauses only after it has written this many bytes,
+ * because small snapshots finish quickly anyway.
  */
 const MIN_BYTES_BEFORE_PAUSING = 8 * 1024 * 1024;
 
@@ -73,21 +74,24 @@ const CATCH_UP_THRESHOLD_FACTOR = 4;
 const THRESHOLD_FRACTION_OF_STATE = 1 / 4;
 
 /**
- * The state machine can share a large value's buffer with its log entry, and reports such values in
- * `borrowedBytes`. They do not count towards the snapshot threshold, because a snapshot would write
- * them again and free neither memory nor disk. But a long log slows startup, so the log may grow
- * only to this multiple of the threshold. For a large state, that limit is four times the
- * snapshot's size, as in Diss. §5.1.3.
+ * The state machine can share a large value's buffer with its log entry, and reports the total size
+ * of such values as `borrowedBytes`. These bytes do not count towards the snapshot threshold,
+ * because a snapshot would write them again and free neither memory nor disk. But a long log slows
+ * startup, so the log may grow only to this multiple of the threshold. For a large state, that
+ * limit is four times the snapshot's size, as in Diss. §5.1.3.
  */
 const SHARED_VALUES_THRESHOLD_FACTOR = 16;
 
 /**
- * The state machine reports newly added large values in `grownBytes`. They do not count towards the
- * snapshot threshold, because a snapshot would free no disk space. The log may then grow to this
- * multiple of the threshold, which for a large state equals the snapshot's size. The multiple is
- * lower than `SHARED_VALUES_THRESHOLD_FACTOR`, because here the log keeps its own copy of each
- * value in memory. The exemption does not apply if the `triggerLogBytes` option differs from its
- * default. A custom value is treated as a memory limit.
+ * The state machine reports as `grownBytes` how much it has grown through large values since the
+ * last snapshot. These bytes do not count towards the snapshot threshold, because a snapshot would
+ * free no disk space. But the log may grow only to this multiple of the threshold. For a large
+ * state, that limit equals the snapshot's size. The multiple is lower than
+ * `SHARED_VALUES_THRESHOLD_FACTOR`, because here the log keeps its own copy of each value in
+ * memory.
+ *
+ * If the user has changed the `triggerLogBytes` option, that setting is taken as a memory limit,
+ * and these bytes do count.
  */
 const ADDED_VALUES_THRESHOLD_FACTOR = 4;
 
@@ -123,15 +127,18 @@ export interface SnapshotTakerOptions {
    * The size of the largest snapshot that a follower is catching up from, or null if there is none.
    * Such a follower is still receiving either the snapshot or the entries after it. If those
    * entries were compacted first, the follower would never catch up. So the next snapshot is
-   * postponed until the log is as large as the returned size. That happens only if writes outpace
-   * the transfer, or if the follower has to wait for other transfers.
+   * postponed until the log is as large as the returned size. The log grows that large only if
+   * writes outpace the transfer, or if the follower has to wait for other transfers.
    */
   readonly catchUpSnapshotBytes: () => number | null;
-  /** The file is durable and has passed its check. Returns whether the snapshot is still needed. */
+  /**
+   * Called when the snapshot file is durable and has been verified. Returns whether the snapshot is
+   * still needed.
+   */
   readonly onTaken: (name: SnapshotName, work: SnapshotWork) => boolean;
   /**
-   * The file failed its check and was deleted. The next attempt follows once the log has grown by
-   * the snapshot threshold again.
+   * Called when the snapshot file has failed verification and was deleted. The next attempt follows
+   * once the log has grown by the snapshot threshold again.
    */
   readonly onRejected?: (name: SnapshotName, reason: string) => void;
 }

@@ -13,8 +13,9 @@ export interface SnapshotTransferOptions {
   readonly to: NodeId;
   readonly leaderId: NodeId;
   readonly term: Term;
+  /** The snapshot's metadata: its last included index and term, and the configuration at that index. */
   readonly point: SnapshotPoint;
-  /** The transfer closes this reader when it is itself closed. */
+  /** Reads the snapshot's bytes. Closing the transfer closes this reader too. */
   readonly reader: SnapshotReader;
   /** Maximum bytes per message. */
   readonly chunkMaxBytes: number;
@@ -149,9 +150,9 @@ export class SnapshotTransfer {
   }
 
   /**
-   * Counts a tick without a reply, and retransmits after every `resendTicks` of them. The count is
-   * reset if `isDelivering`: the transport is still carrying chunks, so the follower cannot have
-   * replied.
+   * Counts a tick without a reply, and retransmits after every `resendTicks` such ticks.
+   * `isDelivering` means that the transport is still sending chunks. The follower cannot have
+   * replied yet, so the count is reset.
    */
   tick(isDelivering: boolean): void {
     if (isDelivering) {

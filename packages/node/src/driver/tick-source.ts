@@ -51,8 +51,9 @@ export class TickSource {
   /** How many ticks the timer skips, starting at {@link #nextTickMs}. */
   #ticksToSkip = 0;
   /**
-   * False once the next tick is known not to be quiet. Until that tick is delivered, the timer is
-   * left as it is. This spares a busy node from calling `quietTicks` after every input.
+   * Whether {@link sleep} may postpone the timer to skip ticks. False from the moment when the next
+   * tick is known not to be quiet, until that tick is delivered. This spares a busy node from
+   * calling `quietTicks` after every input.
    */
   #maySleep = false;
 

@@ -5,6 +5,7 @@ import { answersQueries } from "../kv/application-query.ts";
 import { loadsChunks } from "../kv/hosted-application.ts";
 import { systemClock } from "../server/system-clock.ts";
 
+/** Text appended to the error "must be synchronous", by method name. */
 const MUST_BE_SYNC_HINTS: Readonly<Record<string, string>> = {
   save: ", or a generator of chunks",
   load: ": to load asynchronously, replace it with loadChunks",

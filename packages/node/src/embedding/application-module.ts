@@ -6,6 +6,10 @@ import { validateApplication } from "./application-claim.ts";
 
 const EXPORT_EXAMPLE = "export default () => new MyApplication()";
 const LOAD_FAILURE_REMEDY = "run it with node to see where";
+/**
+ * The value that `checkApplicationModule` throws to stop an import after the module is linked and
+ * before it runs.
+ */
 const LINK_SUCCESS_SENTINEL = "linked";
 
 /**
@@ -21,7 +25,7 @@ export async function loadApplication(path: string): Promise<AnyApplication> {
     LOAD_FAILURE_REMEDY,
     () => import(pathToFileURL(path).href) as Promise<{ default?: { default?: unknown } }>,
   );
-  // A module that was compiled to CommonJS has its default export one level down.
+  // If the module was compiled to CommonJS, its default export is at `module.default.default`.
   const exported: unknown = module.default?.default ?? module.default;
   return await withConfigError(
     path,

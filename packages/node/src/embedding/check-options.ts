@@ -36,9 +36,9 @@ const CLUSTER_MISTAKEN_NAMES: MistakenNames = {
 };
 
 /**
- * Settings that cause only a warning, not an error, if they are passed as top-level options instead
- * of under `settings`. A program may pass its whole configuration object, and use these names for
- * its own log, server or app.
+ * Passing a setting as a top-level option, instead of under `settings`, is normally an error. For
+ * the settings in this set it is only a warning. The calling program may pass in its whole
+ * configuration object, where these names can refer to the program's own log, server or app.
  */
 const WARN_ONLY_SETTINGS: ReadonlySet<string> = new Set(["log-level", "log-file", "listen", "app"]);
 
@@ -46,8 +46,9 @@ const WARN_ONLY_SETTINGS: ReadonlySet<string> = new Set(["log-level", "log-file"
 const SETTINGS_CHOSEN_BY_CLUSTER = ["name", "data-dir", "initial-cluster"];
 
 /**
- * @throws ConfigError for a property that looks like an option of `startNode`, but would be
- * ignored.
+ * Validates the options of `startNode`.
+ * @throws ConfigError for an invalid option, or for a property that looks like an option but would
+ * be ignored.
  */
 export function checkNodeOptions(options: unknown): void {
   const fields = requireObject(options);
@@ -76,7 +77,11 @@ export function checkNodeOptions(options: unknown): void {
   if (faults.length > 0) throw new ConfigError(faults);
 }
 
-/** @throws ConfigError as {@link checkNodeOptions} does, for `startCluster`. */
+/**
+ * Validates the options of `startCluster`.
+ * @throws ConfigError for an invalid option, or for a property that looks like an option but would
+ * be ignored.
+ */
 export function checkClusterOptions(options: unknown): void {
   const fields = requireObject(options);
   const faults = checkForIgnoredOptions(fields, CLUSTER_MISTAKEN_NAMES);

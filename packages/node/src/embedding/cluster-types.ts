@@ -34,10 +34,10 @@ export interface TestCluster extends AsyncDisposable {
   /** Addresses of the nodes, for creating your own clients. */
   readonly endpoints: readonly string[];
   /**
-   * URLs for etcd's clients. Empty without `etcd`. With `secure` they start with `https://`, and
-   * the file at `credentials` holds the CA, the admin's certificate and its key as PEM. Go clients
-   * do not accept a CA file that also contains a key. For them, `quorate auth ca` prints the CA
-   * alone.
+   * The URLs for etcd clients. Empty unless the option `etcd` is set. If `secure` is set, the URLs
+   * start with `https://`, and `credentials` is the path of a PEM file with the CA certificate, the
+   * admin's certificate and the admin's key. Go clients do not accept a CA file that also contains
+   * a key. For those clients, `quorate auth ca` prints the CA certificate alone.
    */
   readonly etcdEndpoints?: readonly string[];
   /**
@@ -58,15 +58,16 @@ export interface TestCluster extends AsyncDisposable {
 /**
  * A cluster of daemons for a failover test. A `node` argument is an id such as `n1`, or one of the
  * words `leader` and `follower`. With either word, the call first waits for a leader. A method that
- * injects a fault resolves with the node's id once the fault is in effect. Faults run in the order
- * of their calls.
+ * injects a fault resolves with the node's id once the fault is in effect. Faults are injected in
+ * the order in which the methods are called.
  */
 export interface DaemonCluster extends Omit<TestCluster, "nodes"> {
   /** `client.status(address)` returns a node's status. */
   readonly nodes: readonly { readonly id: string; readonly address: string }[];
   /**
-   * Waits until a majority follows one leader, and resolves with its id. Nodes that are down,
-   * paused or partitioned from it do not count. Default timeout: 30 s.
+   * Waits until a majority follows one leader, and resolves with the leader's id. Nodes that are
+   * down, paused or partitioned from the leader do not count towards the majority. Default timeout:
+   * 30 s.
    */
   leader(options?: { readonly timeoutMs?: number }): Promise<string>;
   /** Kills the node with SIGKILL. Its data is kept. */

@@ -25,7 +25,8 @@ export class KeeperLink {
     const child = spawnKeeper();
     this.#socket = child.stdio[3] as Duplex;
     child.stderr?.setEncoding("utf8").on("data", (text: string) => {
-      // The only output to pass on is the launcher's notice that it is downloading Node.js.
+      // Show only one message: the notice from the keeper's launcher script that it is downloading
+      // Node.js. Keep all other output for the error that is reported if the keeper exits.
       if (text.includes("Downloading")) process.stderr.write(text);
       else this.#stderr += text;
     });

@@ -28,9 +28,10 @@ export async function requireNoExistingCluster(config: NodeConfig, dialer: Diale
 }
 
 /**
- * Returns the error to report when `peer` refuses this node because this node's data directory was
- * wiped or restored from a copy. Null if the refusal has another cause. Wiped members must not keep
- * running: a majority of them would form a separate cluster.
+ * Returns the error to report when `peer` refuses this node's connection because this node's data
+ * directory was wiped or restored from a copy. Null if the refusal has another cause. A wiped
+ * member must not keep running: if a majority of the members were wiped, they could form a separate
+ * cluster.
  */
 export async function explainRefusal(
   config: NodeConfig,

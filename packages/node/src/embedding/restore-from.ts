@@ -50,6 +50,10 @@ export async function launchRestored(job: RestoreJob): Promise<QuorateServer> {
   }
 }
 
+/**
+ * Starts the node, and restores `backup` if the node has no data. A node in the middle of `quorate
+ * recover` counts as having data: `readSeal` finds that command's marker file.
+ */
 async function launchFrom(backup: UploadSource, job: RestoreJob): Promise<QuorateServer> {
   const { config } = job;
   const hasData = isBootstrapped(config.dataDirectory) || readSeal(config.dataDirectory) !== null;
@@ -64,7 +68,8 @@ async function launchFrom(backup: UploadSource, job: RestoreJob): Promise<Quorat
     hasData ? null : restore(backup, job, signal).catch(abortWith),
   ]);
   // Fail if the node has other data. Silently ignoring `restoreFrom` would let the operator believe
-  // that the backup was restored.
+  // that the backup was restored. `server.origin` is the id that the cluster got when it was
+  // created or restored, and includes part of the backup's id after a restore.
   if (
     server !== null &&
     server.status().lastLogIndex > 0 &&

@@ -79,8 +79,8 @@ async function startEmbedded(options: ClusterOptions, portClaim: PortClaim): Pro
     throw failure?.reason ?? new RangeError("a cluster needs at least one node");
   }
   try {
-    // Wait until the cluster is ready: only a leader answers this request, and only once all of the
-    // store's features are enabled.
+    // List the leases only to wait until the cluster is ready. The request succeeds once a leader
+    // is elected and all of the store's features are enabled.
     await firstNode.client.leases({ timeoutMs: 60_000 });
   } catch (error) {
     await stop();
@@ -107,7 +107,10 @@ function etcdUrlOf(node: RunningNode): string[] {
   return [`${mode === "plaintext" ? "http" : "https"}://${etcdAddress}`];
 }
 
-/** Returns the key's path. An invalid cluster id is left for `startNode` to report. */
+/**
+ * Creates the file with the cluster's CA certificate and signing key, and returns the file's path.
+ * If `clusterId` is invalid, uses the default id, because `startNode` reports the error later.
+ */
 async function createClusterKeyFile(folder: string, clusterId: unknown): Promise<string> {
   const isValid = typeof clusterId === "string" && isIdentifier(clusterId);
   const key = await createKeyOnThread(isValid ? clusterId : "quorate");

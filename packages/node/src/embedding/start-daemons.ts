@@ -16,10 +16,13 @@ export const FAULT_METHOD_STUBS: object = Object.fromEntries(
 );
 
 /**
- * Starts a test cluster of daemons, managed by a helper process called the keeper.
- * This is also the fallback for embedded nodes, which need Node.js 24 or newer. Each of the
- * returned `nodes` therefore has the properties of an embedded node, although its type does not
- * declare them. `client` and `stop` work, while `status` and `caughtUp` fail.
+ * Starts a test cluster in which each node is a separate process (a daemon). A helper process, the
+ * keeper, starts and stops the daemons.
+ *
+ * This function is also used when the caller asks for in-process (embedded) nodes, but Node.js is
+ * older than 24 and cannot run them. Each of the returned `nodes` therefore has the properties of
+ * an embedded node, although its type does not declare them. `client` and `stop` work, while
+ * `status` and `caughtUp` fail.
  */
 export async function startDaemons(options: ClusterOptions): Promise<DaemonCluster> {
   const { size = 3, secure, etcd, restoreFrom, settings, onFailure } = options;
@@ -68,11 +71,11 @@ export async function startDaemons(options: ClusterOptions): Promise<DaemonClust
 }
 
 /**
- * Validates the settings in this process. The keeper process receives them as JSON and turns them
- * into flags, which would silently drop invalid values such as `undefined`. Placeholders stand in
- * for the settings that the keeper chooses.
+ * Validates the settings before they are sent to the keeper process. The keeper receives them as
+ * JSON and turns them into flags, which would silently drop invalid values such as `undefined`.
+ * Dummy values are used for the settings that the keeper fills in later.
  *
- * @throws ConfigError as for an embedded node.
+ * @throws ConfigError if a setting is invalid.
  */
 function checkSettings({ settings, secure, etcd }: ClusterOptions): void {
   const clusterId = settings?.["cluster-id"];

@@ -29,7 +29,10 @@ export interface RunningNode extends AsyncDisposable {
   readonly id: string;
   /** The node's advertised address, as `host:port`. */
   readonly address: string;
-  /** Where it serves metrics and probes, as `host:port`. Null without `httpListen`. */
+  /**
+   * The address at which the node serves metrics and health checks, as `host:port`. Null if
+   * `httpListen` is not set.
+   */
   readonly httpAddress?: string | null;
   /** Where it serves etcd's API, as `host:port`. Null without `etcdListen`. */
   readonly etcdAddress?: string | null;
@@ -41,22 +44,25 @@ export interface RunningNode extends AsyncDisposable {
   status(): NodeStatus;
   /**
    * Resolves once this node has applied every change that any member acknowledged before the call.
-   * Reading the local application's state is then linearizable (Diss. §6.4). Without `timeoutMs`,
-   * the call gives up only after ten seconds without a leader.
+   * Reading the local application's state is then linearizable (Raft dissertation §6.4). Without
+   * `timeoutMs`, the call gives up only after ten seconds without a leader.
    * @throws RequestError `timeout`, `canceled`, `noLeader` or `stopping`; or the node's `failure`.
    */
   caughtUp(options?: RequestOptions): Promise<void>;
   /**
-   * Transfers leadership, then releases the port and the directory. Also call it after a failure.
+   * Stops the node: transfers leadership if the node is the leader, then releases the port and the
+   * data directory. Must be called even if the node has failed.
    */
   stop(): Promise<void>;
 }
 
 /**
- * Starts a node in this process, on its existing data or for the first time. On return it accepts
- * connections. The cluster elects a leader once a majority of the members is running.
+ * Starts a node in this process. The node resumes from its data directory if that already has data.
+ * Resolves once the node accepts connections. The cluster elects a leader once a majority of the
+ * members is running.
  *
- * @throws ConfigError, StorageError, ListenError or ApplicationError, each with a remedy.
+ * @throws ConfigError, StorageError, ListenError or ApplicationError, each with advice on how to
+ * fix the problem.
  * @throws TypeError if `application` is not valid.
  */
 export async function startNode(options: NodeOptions): Promise<RunningNode> {
@@ -146,9 +152,9 @@ function buildConfig(options: NodeOptions): NodeConfig {
     join,
   };
   const config = parseNodeConfig(rawSettings, {}, memoryLimitBytes());
-  // A program passes the same options at every start, so ignore `bootstrap` and `join` once the
-  // directory has data. An unfinished `quorate recover` leaves a record called a seal, which also
-  // counts as data.
+  // The embedding program passes the same options at every start, so ignore `bootstrap` and `join`
+  // once the directory has data. The marker that an unfinished `quorate recover` leaves in the
+  // directory (read by `readSeal`) also counts as data.
   return isBootstrapped(config.dataDirectory) || readSeal(config.dataDirectory) !== null
     ? { ...config, bootstrap: false, join: false }
     : config;
@@ -168,8 +174,8 @@ interface LaunchDependencies {
   readonly dialer: Dialer;
   readonly signal: AbortSignal | undefined;
   /**
-   * Called once `quorate recover` has sealed this member, which means that its server is stopped
-   * and its log is frozen. The handler must start the server again.
+   * Called after `quorate recover` has stopped this member's server and blocked further changes to
+   * its log. The handler must start the server again.
    */
   readonly onSealed: () => void;
 }
@@ -193,7 +199,8 @@ async function launch(
         abortOnDiskFailure(log, error);
       }
     },
-    // Deferred, so that an exception in the host's handler does not unwind through the node.
+    // Call the embedding program's `onFailure` later, so that an exception from it cannot propagate
+    // into the node's code.
     onHalted: (error) => setImmediate(onFailure, error),
     onRefused: (refused) => {
       void explainRefusal(config, refused, dialer).then(
@@ -219,8 +226,8 @@ function clientSecurityOptions(
 }
 
 function defaultOnFailure(error: Error): void {
-  // A storage error, such as lost data, only causes a warning. Throwing it would crash the host
-  // program again at every restart.
+  // A storage error, such as lost data, only causes a warning. Throwing it would crash the
+  // embedding program again at every restart.
   if (error instanceof StorageError) process.emitWarning(error);
   else throw error;
 }

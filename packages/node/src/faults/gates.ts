@@ -18,7 +18,10 @@ const HELD_OVERHEAD_BYTES = 512;
 export class Gates {
   readonly #crash: (gate: Gate) => void;
   #gates: readonly Gate[] = [];
-  /** Each callback runs a held message through the gates again. */
+  /**
+   * One callback for each held message. When the gates change, the callback checks its message
+   * against the new gates.
+   */
   #heldMessageRetries: (() => void)[] = [];
   #heldBytes = 0;
   #afterRelease: () => void = () => undefined;

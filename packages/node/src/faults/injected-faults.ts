@@ -13,7 +13,7 @@ import { FaultyDisk } from "./faulty-disk.ts";
 export interface ExitHandlers {
   /** Exits immediately, without notifying peers or clients. */
   crash(): void;
-  /** Exits as after a failed write. */
+  /** Exits the way the node does when a disk write fails. */
   failDisk(error: Error): void;
 }
 
@@ -29,8 +29,8 @@ export interface InjectedFaultsOptions {
 
 const FAULTS_MAX = 64;
 /**
- * Maximum rules per request. It leaves room for one rule per direction and peer in the largest
- * cluster.
+ * The maximum number of rules in a `SetFaults` request. Each rule disrupts the traffic to or from
+ * one peer. The limit allows both directions for every peer in the largest cluster.
  */
 const RULES_MAX = LIMITS.faultRules.value;
 const DELAY_MAX_MS = LIMITS.faultDelayMs.value;
@@ -41,12 +41,17 @@ const DELAY_MAX_MS = LIMITS.faultDelayMs.value;
 const EXPIRY_CHECK_INTERVAL_MS = 1000;
 
 /**
- * The faults injected into a node. Two request types inject them:
- * - `AimFault` adds a single fault (an `AimedFault`) with its own TTL. It is a disk fault, a link
- * fault or a gate. A gate holds or drops matching messages, or crashes the node when a message
- * matches.
- * - `SetFaults` replaces the link rules, a list of link faults that share one TTL. If both requests
- * affect the same link, the rule wins.
+ * Holds the faults that were injected into this node for testing, and removes them when they
+ * expire. There are three kinds:
+ * - A disk fault slows down or fails writes.
+ * - A link fault disrupts the traffic to or from a peer.
+ * - A gate holds back or drops matching messages, or crashes the node when a message matches.
+ *
+ * Two requests inject faults:
+ * - `AimFault` adds one fault of any kind (an `AimedFault`), with its own TTL.
+ * - `SetFaults` replaces the "link rules", a list of link faults that share one TTL.
+ *
+ * If both requests affect the same link, `SetFaults` takes precedence.
  */
 export class InjectedFaults {
   readonly gates: Gates;
@@ -236,7 +241,10 @@ function linkKey({ direction, peer }: LinkFault): string {
   return `${direction} ${peer}`;
 }
 
-/** Faults with the same target replace each other. */
+/**
+ * Returns a key for what the fault affects: the disk, a link, or one message type on a link. A new
+ * fault replaces an existing fault with the same key.
+ */
 function targetKey(fault: AimedFault): string {
   if (fault.kind === "disk") return "disk";
   return [fault.kind === "gate" ? fault.message : "link", fault.direction, fault.peer].join(" ");

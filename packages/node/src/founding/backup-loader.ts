@@ -56,28 +56,29 @@ export class BackupLoader {
     this.#decoder.write(chunk);
     this.#receivedBytes += chunk.length;
     const { sizeBytes } = this.#plan;
-    // The application is the user's own state machine. It normally needs extra memory to load its
-    // part of the backup. Leave that memory out of the estimate if the application loads in chunks.
-    // Such an application frees each chunk once loaded, and may keep its state on disk.
+    // The application (the user's own state machine) normally needs extra memory to load its part
+    // of the backup. An application that loads in chunks frees each chunk once loaded, and may keep
+    // its state on disk. So the memory estimate below counts no extra memory for such an
+    // application.
     const isStreamed = loadsChunks(this.#dependencies.application ?? {});
     // The header does not give the size of the application's state. That state comes last in the
     // file, so once it has begun, all remaining bytes belong to it.
     const applicationBytesSoFar = isStreamed ? 0 : this.#applicationReader.sizeBytes;
     const applicationBytes =
       applicationBytesSoFar === 0 ? 0 : applicationBytesSoFar + sizeBytes - this.#receivedBytes;
-    // Check the memory limit again, because the two earlier checks are not enough. The CLI checks
-    // before uploading, but older versions do not. This node checked when it accepted the restore
-    // plan, but did not yet know the number of keys.
+    // Check that the backup fits in memory. Two earlier checks are not enough: the CLI checks
+    // before uploading, but older CLI versions do not. And this node checked when it agreed to the
+    // restore, but did not yet know the number of keys.
     const size = { sizeBytes, applicationBytes, keys: this.#decoder.header?.keys ?? 0 };
     const refusal = refuseForMemory(size, this.#dependencies.memoryLimitBytes);
     if (refusal !== null) throw new UnfitBackupError(`the node ${refusal}`);
   }
 
   /**
-   * Verifies the backup, and that this node could start from it. Once the node has become a member,
-   * it would be too late to refuse. Returns the restored cluster's initial state, and the chunks of
-   * its first snapshot. `origin` is the id that tells the restored cluster apart from the one that
-   * was backed up.
+   * Checks that the backup is intact and that this node can start from it. The node must check now,
+   * because it cannot reject the backup once it is a member of the restored cluster. Returns that
+   * cluster's initial state, and the chunks of its first snapshot. `origin` is the id that tells
+   * the restored cluster apart from the one that was backed up.
    * @throws BackupError, or a QuorateError whose message says what is wrong.
    */
   finish(origin: OriginId): { initialState: InitialState; chunks: Iterable<Uint8Array> } {
@@ -110,8 +111,9 @@ export class BackupLoader {
     const { unrecordedSinceMs: fromMs } = this.#plan;
     if (fromMs !== undefined) {
       // The backup has no record of user certificates that were issued after it was taken. Keep
-      // accepting certificates issued between `fromMs` and the time of the restore. `revision`
-      // gives that time, because a restored cluster's first revision is the time in microseconds.
+      // accepting certificates issued between `fromMs` and the time of the restore. A restore sets
+      // the cluster's first revision to the current time in microseconds, so `revision / 1000` is
+      // the time of the restore in ms.
       state.access = state.access.restored({ fromMs, untilMs: Math.floor(revision / 1000) });
     }
     const initialState = { origin, index, term, stateHash: state.digest() };

@@ -123,8 +123,8 @@ function createAttempt(
   plan: RestorePlan,
   dependencies: RestoreDependencies,
 ): Attempt {
-  // Garbage-collect the state that an earlier attempt loaded, or that this node held as a member
-  // before a recovery.
+  // Free memory before loading the backup. An unused store may still be on the heap, either from an
+  // earlier attempt, or from the cluster that this node belonged to before a quorum recovery.
   forceGarbageCollection();
   const loader = new BackupLoader(plan, dependencies);
   return { origin, loader, receivedBytes: 0, writtenBytes: 0, failure: null };

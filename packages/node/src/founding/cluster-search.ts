@@ -13,11 +13,14 @@ const LEARNED_ADDRESSES_MAX = 32;
 export interface SurveyResult {
   /** The nodes that have the cluster's data. */
   readonly members: readonly SurveyedNode[];
-  /** Why nodes did not reply. */
+  /** One error message for each address that did not return a status. */
   readonly failures: readonly string[];
 }
 
-/** Looks for the cluster at the configured addresses, and at those that it learns from others. */
+/**
+ * Finds the cluster that this node wants to join. The search tries the configured addresses, and
+ * addresses learned from other nodes.
+ */
 export class ClusterSearch {
   readonly #caller: NodeCaller;
   readonly #configuredAddresses: readonly string[];
@@ -42,6 +45,10 @@ export class ClusterSearch {
     if (this.#learnedAddresses.size > LEARNED_ADDRESSES_MAX) this.#learnedAddresses.delete(oldest);
   }
 
+  /**
+   * Asks the node at every known address for its status, and remembers the member addresses in the
+   * replies.
+   */
   async survey(): Promise<SurveyResult> {
     const addresses = new Set([...this.#configuredAddresses, ...this.#learnedAddresses]);
     addresses.delete(this.#ownAddress);
@@ -49,10 +56,10 @@ export class ClusterSearch {
       [...addresses].map((address) => surveyNode(this.#caller, address)),
     );
     const reachableNodes = answers.filter((answer) => "status" in answer);
-    // A restore or recovery replaces the cluster with a new one. Members of the old cluster may
-    // still have a leader and a higher term, so they must be ignored. In a node's handshake
-    // (`hello`), `origin` identifies its cluster, and `replaces` lists the origins of the clusters
-    // that were replaced.
+    // A restore or recovery replaces the cluster with a new one. Ignore the old cluster's members,
+    // which may still have a leader and a higher term. Each node's handshake message tells them
+    // apart: `hello.origin` identifies the node's cluster, and `hello.replaces` identifies the
+    // older clusters that were replaced.
     const replacedOrigins = new Set(reachableNodes.flatMap(({ hello }) => hello.replaces ?? []));
     const members = reachableNodes.filter(
       ({ hello, status }) => status.members.length > 0 && !replacedOrigins.has(hello.origin ?? ""),

@@ -22,11 +22,18 @@ import { WaitingPort } from "./waiting-port.ts";
  */
 const REQUEST_TIMEOUT_MS = 5000;
 
-/** The settings and the environment, real or simulated, of a node with `auto-join`. */
+/**
+ * The settings and dependencies of a node that runs with `auto-join`, and so finds and joins its
+ * cluster by itself. The dependencies are either real or simulated.
+ */
 interface AutoJoinOptions {
   readonly nodeId: NodeId;
   readonly identity: WaitingPortOptions["identity"];
   readonly initialCluster: readonly MemberAddress[];
+  /**
+   * How long a member that lost its data must be silent before it is replaced automatically. 0
+   * disables automatic replacement.
+   */
   readonly autoReplaceMs?: number | undefined;
   readonly security: PortSecurity;
   readonly stack: NetworkStack;
@@ -34,17 +41,19 @@ interface AutoJoinOptions {
   readonly log: Log;
 }
 
+/** Options for a node that is waiting to bootstrap or join a cluster. */
 export interface WaitingNodeOptions extends AutoJoinOptions {
   readonly directory: WaitingDirectory;
   readonly port: Pick<ListenOptions, "connectionsMax" | "helloTimeoutMs" | "keepAlive">;
   readonly random: Random;
-  /** Absent in the simulator. */
+  /** Limits the memory used for clients. Absent in the simulator. */
   readonly budget?: MemoryBudget;
   /** The node's memory limit. Default: no limit. */
   readonly memoryLimitBytes?: number | undefined;
   /**
-   * The node's old data and the plan for the new cluster. Present only if `quorate recover` has
-   * sealed the node: stopped it and frozen its log.
+   * Present only while `quorate recover` rebuilds the cluster. That command first seals the node,
+   * which means that the node stops running Raft and its log no longer changes. This option holds
+   * the node's old data and the plan for the new cluster.
    */
   readonly sealedNode?: WaitingPortOptions["sealedNode"];
   readonly meter?: WaitingPortOptions["meter"];
@@ -58,8 +67,9 @@ export interface AssembledWaitingNode {
 }
 
 /**
- * Wires up a node that has no data yet, and is waiting to form or join a cluster. The caller runs
- * the node, and must close the listener before restarting the node as a member.
+ * Wires up a node that has no data yet, and is waiting to bootstrap or join a cluster. A
+ * `WaitingPort` answers requests to the node meanwhile. The caller runs the node, and must close
+ * the listener before restarting the node as a member.
  */
 export function assembleWaitingNode(options: WaitingNodeOptions): AssembledWaitingNode {
   const { identity, clock, security, initialCluster } = options;

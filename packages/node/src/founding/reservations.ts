@@ -4,12 +4,14 @@ import { originOf } from "@quorate/wire/founding";
 import { majorityOf } from "../raft/index.ts";
 
 /**
- * The most reservations that a node keeps.
- * A reservation is a node's promise to `quorate init` to create a cluster with a given set of
- * initial members, called founders. `originOf` gives the id of that cluster. As in Paxos, a
- * reservation with a higher `ballot` supersedes earlier ones.
- * A node has several reservations only if the plan changed during an unfinished `init`: a founder's
- * disk was wiped, or another backup was chosen.
+ * `quorate init` bootstraps a cluster in two phases. First it asks each initial member (a
+ * "founder") to promise to join the planned cluster. That promise is a reservation. Then the
+ * members create the cluster. As in Paxos, a reservation with a higher `ballot` supersedes earlier
+ * ones. The planned cluster's unique id is called its origin, and `originOf` computes it from the
+ * reservation.
+ *
+ * A node has several reservations only if the plan changed during an unfinished `init`: an initial
+ * member's disk was wiped, or another backup was chosen to restore. A node keeps at most this many.
  */
 const RESERVATIONS_MAX = 16;
 
@@ -21,8 +23,8 @@ export function isSameReservation(
 }
 
 /**
- * Why a node with the reservations `accepted` (newest first) cannot accept `requested`, or null if
- * it can.
+ * Returns the reason to refuse the `requested` reservation, or null if the node can accept it.
+ * `accepted` lists the node's existing reservations, newest first.
  */
 export function checkReservation(
   accepted: readonly Reservation[],
@@ -38,8 +40,9 @@ export function checkReservation(
     const droppedFounders = founders.filter(
       (founder) => !includesFounder(requested.founders, founder),
     );
-    // Refuse if the new reservation drops a majority of an earlier reservation's founders: they may
-    // have formed that cluster, and served clients without this node.
+    // Refuse if the new reservation leaves out a majority of an earlier reservation's initial
+    // members. That majority may have bootstrapped the earlier cluster, and served clients without
+    // this node.
     if (droppedFounders.length < majorityOf(founders.length)) continue;
     return (
       `was reserved for a cluster with ${droppedFounders.map(({ id }) => id).join(" and ")}, which may have run ` +
@@ -64,12 +67,13 @@ export function withReservation(
 }
 
 /**
- * Finds a reservation whose cluster has already been created by one of `members`. Null if there is
- * none.
- * Normally only the latest reservation counts. The exception: say that the latest reservation lists
- * n2 as a founder, but n2 has already created the cluster of an older reservation. Founders must
- * start without data, so n2 can never take part in the latest reservation. It is then safe to
- * follow the older reservation.
+ * Finds a reservation whose cluster has already been bootstrapped by one of `members`. Null if
+ * there is none.
+ *
+ * Normally only the latest reservation counts. But suppose that it lists n2 as an initial member,
+ * and n2 has already bootstrapped the cluster of an older reservation. Initial members must start
+ * without data, so n2 can never fulfil the latest reservation. This node can then safely join the
+ * older reservation's cluster.
  */
 export function findStartedReservation(
   accepted: readonly Reservation[],
@@ -86,7 +90,11 @@ export function findStartedReservation(
   return startedReservation ?? null;
 }
 
-/** Whether `founders` lists this node with the same data directory, whose id is `incarnation`. */
+/**
+ * Whether the given node is among the initial members `founders`. Both its name and its
+ * `incarnation`, the id of its data directory, must match. So a node whose disk was wiped no longer
+ * counts.
+ */
 export function includesFounder(
   founders: readonly Founder[],
   { id, incarnation }: Founder,

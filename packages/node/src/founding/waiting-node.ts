@@ -35,17 +35,21 @@ import type {
 export interface WaitingNodeOptions extends RestoreDependencies {
   readonly name: NodeId;
   readonly initialCluster: readonly MemberAddress[];
-  /** Whether this node may replace a silent member that has the same name. */
+  /** Whether this node may replace an unresponsive member that has the same name. */
   readonly mayReplaceMember: boolean;
   /**
-   * Present if this node is sealed, which means that `quorate recover` has set its data aside after
-   * a lost quorum. A sealed node never joins an existing cluster. It can only become an initial
+   * Present if this node is sealed: its cluster lost quorum, and `quorate recover` has frozen the
+   * node's old data. A sealed node never joins an existing cluster. It can only become an initial
    * member of the cluster that the recovery creates.
+   *
+   * `upgradeHoldRows` records the old members' `hold-upgrades` setting, which postpones upgrades of
+   * the data format. The new cluster inherits those records.
    */
   readonly sealedNode?:
     | Pick<SealedNode, "waitingReason" | "allowsReservation" | "upgradeHoldRows">
     | undefined;
   readonly directory: WaitingDirectory;
+  /** Looks for an existing cluster. Its `survey` method asks the known addresses for their status. */
   readonly search: ClusterSearch;
   readonly clock: Clock;
   readonly random: Random;
@@ -53,8 +57,10 @@ export interface WaitingNodeOptions extends RestoreDependencies {
 }
 
 /**
- * `member`: the node has become a member. `covered`: a volume was mounted over the data directory,
- * and the node must restart to use that volume.
+ * Why the node stopped waiting.
+ * - `member`: the node has become a member.
+ * - `covered`: a newly mounted volume hides the data directory, and the node must restart to use
+ * that volume.
  */
 export type WaitOutcome = "member" | "covered";
 
@@ -64,12 +70,16 @@ const WAITING_FOR_RESTORE =
   "is being restored from a backup: if that was interrupted, run quorate init --from FILE again";
 
 /**
- * A node without data. It never votes and never creates a cluster by itself. It becomes a member in
- * one of two ways:
- * - A leader admits it to an existing cluster.
- * - `quorate init` makes it a founder, which is an initial member of a new cluster. That command
- * first has each node store a reservation for the planned cluster, and then tells the nodes to
- * create it (docs/internals/decisions/0029-founding-is-an-act.md).
+ * A node that has no data, and waits to become a member. It never votes and never creates a cluster
+ * by itself. The wait ends in one of two ways:
+ * - A leader admits the node to an existing cluster.
+ * - `quorate init` bootstraps a new cluster, with this node as one of the initial members
+ * (founders).
+ *
+ * Bootstrapping has two phases. First, each node stores a reservation: a promise to create the
+ * cluster only with the listed founders. A reservation's `ballot` numbers the attempt, as in Paxos.
+ * Second, the command tells the nodes to create the cluster
+ * (docs/internals/decisions/0029-founding-is-an-act.md).
  */
 export class WaitingNode {
   readonly #options: WaitingNodeOptions;
@@ -122,6 +132,10 @@ export class WaitingNode {
     return this.#loop.isStopped;
   }
 
+  /**
+   * What the node is waiting for, as reported to clients. The flag `acceptsUnrecorded` tells them
+   * that this release supports the optional field `RestorePlan.unrecordedSinceMs`.
+   */
   get status(): WaitingStatus {
     const { name, initialCluster } = this.#options;
     const reservation = this.#persistedRecord.reservations[0] ?? null;
@@ -165,14 +179,18 @@ export class WaitingNode {
     return this.#backupReceiver.stop();
   }
 
-  /** A member has dialed this node from `address`. */
+  /**
+   * Adds the address of a member that has connected to this node to the addresses at which the node
+   * looks for the cluster.
+   */
   notePeerAddress(address: string): void {
     this.#options.search.addAddress(address);
   }
 
   /**
-   * Handles a step of `quorate init`: reserving this node for a new cluster, or creating that
-   * cluster. Returns null once the step is durable, or else why the node refuses.
+   * Handles a bootstrap request (`FoundRequest`) from `quorate init`. The request either reserves
+   * this node for a new cluster, or creates that cluster. Returns null once the step is durable, or
+   * else the reason why the node refuses.
    */
   handleInitRequest(request: FoundRequest): string | null {
     if (!this.#checkStillWaiting()) return "is no longer waiting";
@@ -217,8 +235,9 @@ export class WaitingNode {
   }
 
   /**
-   * Stops waiting if a volume was mounted over the data directory. Call before each write or
-   * request to join, since the new volume may already hold data.
+   * Returns whether the node is still waiting. If a volume was mounted over the data directory,
+   * ends the wait and returns false. Call this before each write or request to join, since the new
+   * volume may already hold data.
    */
   #checkStillWaiting(): boolean {
     const { name, directory, sealedNode, log } = this.#options;
@@ -307,8 +326,8 @@ export class WaitingNode {
     const { name, search } = this.#options;
     const { reservations } = this.#persistedRecord;
     const survey = withoutReplacedClusters(await search.survey(), reservations[0]);
-    // Discard the survey if a new reservation was made meanwhile, because its replies predate that
-    // reservation.
+    // If this node stored a new reservation while it was querying the other nodes, their replies
+    // are outdated, so ignore them.
     if (!this.#checkStillWaiting() || reservations !== this.#persistedRecord.reservations) return;
     const membersListingThisNode = survey.members.filter(({ status }) =>
       status.members.some(({ id }) => id === name),
@@ -335,8 +354,9 @@ export class WaitingNode {
   async #join(survey: SurveyResult): Promise<void> {
     const { search, mayReplaceMember, random, log } = this.#options;
     const id = this.#joiningId;
-    // Changing the wait reason switches `this.id` to the joining id. Do that before asking to join,
-    // because the leader probes this node to check that it has the id to be added.
+    // Once the wait reason is no longer "init", `this.id` includes the random suffix. Change the
+    // reason before asking to join, because the leader contacts this node to check that its id
+    // matches the id in the request.
     if (this.#waitReason === "init") {
       [this.#waitReason, this.#statusText] = ["admission", "is asking to join"];
     }

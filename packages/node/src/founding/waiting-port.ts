@@ -48,10 +48,12 @@ export interface WaitingPortOptions {
 }
 
 /**
- * Serves the port of a node that is waiting for a cluster, usually because it has no data yet. It
- * answers status requests and the requests of two commands, and refuses all others:
- * - `quorate init` sends `Found` to create the cluster, and `Upload` to transfer a backup.
- * - `quorate recover` sends `Recover` and `ReadCopy`.
+ * Serves the port of a node that is waiting to bootstrap or join a cluster, usually because the
+ * node has no data yet. Only status requests and the requests of two commands are answered:
+ * - `quorate init` sends the bootstrap request, whose type is named `Found`, and transfers a backup
+ * with `Upload`.
+ * - `quorate recover` sends its steps as `Recover` requests, and downloads the node's old data with
+ * `ReadCopy`.
  */
 export class WaitingPort {
   readonly #options: WaitingPortOptions;
@@ -83,9 +85,10 @@ export class WaitingPort {
   }
 
   /**
-   * Decides whose share of the memory budget a connection counts against. A client with a user's
-   * certificate counts as unauthenticated (a `stranger`), because this node has no user records to
-   * check the certificate against.
+   * The node divides its memory budget among its clients. This method returns the client to charge
+   * for a connection. The kind `stranger` means an unauthenticated client. Even a client with a
+   * user's certificate counts as unauthenticated, because this node has no user records to check
+   * the certificate against.
    */
   ownerOf(address: string, identity: Identity | null): Owner {
     const name = `host ${sourceKey(address)}`;
@@ -107,8 +110,8 @@ export class WaitingPort {
       connection,
       memory,
       readScheduler: clients.readScheduler,
-      // Backpressure: replies are built at once, so stop reading requests while too many reply
-      // bytes are unread.
+      // Backpressure: each request produces its reply immediately, so stop reading requests while
+      // too many reply bytes are waiting to be sent.
       isReadingBlocked: () => connection.queuedBytes > UNREAD_MAX_BYTES,
       checkLargeFrame: () => this.#checkAccess(connection, { type: "Upload" }),
       refuse: (requestId, refusal) => {
@@ -240,8 +243,8 @@ export class WaitingPort {
         send: (message) => {
           connection.send(message);
           connection.flush();
-          // A waiting node emits no change notifications, so check for a status change after each
-          // tick.
+          // A waiting node does not announce changes to its status. Poll instead, each time the
+          // subscription sends its periodic `StreamTick` message.
           if (message.type === "StreamTick") subscription.onStateChanged();
         },
         get queuedBytes() {

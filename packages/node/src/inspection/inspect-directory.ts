@@ -61,7 +61,11 @@ export async function inspectDirectory(options: InspectOptions): Promise<Directo
   return { ...report, facts: [...report.facts, filesFact(directory.files)] };
 }
 
-/** Describes a sealed directory: one whose data an unfinished `quorate recover` has set aside. */
+/**
+ * Reports on a node whose `quorate recover` has not finished. The recovery has sealed the node: it
+ * has frozen the node's log, and moved the data to a separate folder. `seal` is the record of that
+ * step. The report describes the data in that folder.
+ */
 async function sealedReport(seal: Seal, options: InspectOptions): Promise<DirectoryReport> {
   const keptDirectory = oldDataFolder(options.directory, seal);
   const report = await inspectDirectory({ ...options, directory: keptDirectory });
@@ -78,6 +82,10 @@ async function sealedReport(seal: Seal, options: InspectOptions): Promise<Direct
   };
 }
 
+/**
+ * Adds a note that the directory is obsolete, because a restored or recovered cluster has replaced
+ * the cluster that it belonged to.
+ */
 function markAsReplaced(report: DirectoryReport, path: string): DirectoryReport {
   const text = "replaced by a restore or recovery: no node will run on this directory";
   const fact = { label: "history", text, fields: { state: "replaced" } };
@@ -88,7 +96,10 @@ function markAsReplaced(report: DirectoryReport, path: string): DirectoryReport 
   return { ...report, facts: [...report.facts, fact], advice };
 }
 
-/** Adds to `facts` as it goes, so that the caller can report what was readable before an error. */
+/**
+ * Builds the report. Each finding is appended to `facts` immediately, so that the caller still has
+ * the earlier findings if this function throws.
+ */
 async function examine(
   directory: StoppedDirectory,
   options: InspectOptions,

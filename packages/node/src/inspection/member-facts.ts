@@ -14,8 +14,8 @@ const entryIdFields = ({ index, term }: EntryId): Record<string, string> => ({
 const entryIdText = ({ index, term }: EntryId): string => `entry ${index} of term ${term}`;
 
 /**
- * The lines of the report that come from a member's database: identity, membership, security, term
- * and log.
+ * Builds the items (`Fact`s) of a report on a node's data directory. These items come from the
+ * node's database: identity, membership, security, term and log.
  */
 export function memberFacts(log: StoredLog): Fact[] {
   const { clusterId, nodeId, incarnation, createdAt, bootNumber, formatVersion } = log.identity;
@@ -71,8 +71,9 @@ function membersFact({ configuration }: StoredLog): Fact {
 }
 
 /**
- * Reports whether TLS and authentication are required. These flags are stored as special rows of
- * the `peers` table. A read-only `DurableFlags` is created here to decode those rows.
+ * Reports whether TLS and authentication are required. The database stores these two flags as
+ * special rows of its `peers` table. `DurableFlags` can decode those rows, so this function creates
+ * an instance that never writes.
  */
 function securityFact({ peers }: StoredLog): Fact {
   const rows = new Map(peers);

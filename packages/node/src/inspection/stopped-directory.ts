@@ -14,8 +14,9 @@ export interface DirectoryFile {
 }
 
 /**
- * A data directory that no node is using. Nothing here writes to it or locks it. SQLite would do
- * both, even on a read-only connection, so databases are opened as copies.
+ * Read-only access to the data directory of a stopped node. This class never writes to the
+ * directory or locks it. SQLite would do both, even on a read-only connection, so each database is
+ * copied to a scratch folder and opened there.
  */
 export class StoppedDirectory {
   readonly path: string;

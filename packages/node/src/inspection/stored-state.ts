@@ -19,7 +19,10 @@ import {
 import { damaged, errorCode, fromSystemError } from "../storage/failures/storage-error.ts";
 import type { StoredLog } from "./stored-log.ts";
 
-/** The store after the last entry that the node knew to be committed. */
+/**
+ * A summary of the key-value store, rebuilt offline from a node's data directory. It describes the
+ * store after the last entry that the node knew to be committed.
+ */
 export interface StoredState {
   readonly index: LogIndex;
   readonly revision: number;
@@ -29,13 +32,15 @@ export interface StoredState {
   readonly storeBytes: number;
   readonly hasApplication: boolean;
   /**
-   * Null if the replayed log has commands for a user's embedded application. The hash depends on
-   * that application's replies, and an offline replay does not run the application.
+   * Null if the replayed entries include commands for an application, which is a user's own state
+   * machine. The hash depends on the results of those commands, and an offline replay does not run
+   * the application.
    */
   readonly stateHash: string | null;
   /**
-   * The leader periodically records its state hash in the log, and the replay compares its own hash
-   * with it. This is the index of the first mismatch. Null if there was none, or if a later hash
+   * The leader periodically records its state hash in a maintenance entry. Applying such an entry
+   * compares that hash with the replayed store's hash, and gives a result of kind `maintained`.
+   * This field is the index of the first mismatch. Null if there was none, or if a later hash
    * matched again.
    */
   readonly hashMismatchIndex: LogIndex | null;

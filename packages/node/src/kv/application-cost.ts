@@ -6,23 +6,30 @@ import { workOfBytes, workOfMs } from "../ports/work.ts";
  * and written to a socket.
  */
 const REPLY_COST_FACTOR = 4;
-/** The approximate window, in commands, of the moving estimates of work and reply size. */
+/** Roughly how many recent commands count toward the mean cost of a command. */
 const WORK_SAMPLES = 16;
+/** Roughly how many recent commands count toward the peak reply size. */
 const REPLY_SAMPLES = 256;
 
 /**
- * The fraction of the node's time that may be spent hashing the state of the application (the
- * user's own state machine), after an initial burst. There is one budget for consistency checks,
- * which compare the members' states, and one for status requests.
+ * Hashing the user's state machine can be slow, so a token bucket limits hashing to a fraction of
+ * the node's time. There is one bucket, or time budget, for each purpose:
+ * - `check`: the periodic consistency checks, which compare the members' states.
+ * - `status`: status requests.
  */
 const HASH_TIME_FRACTIONS = { check: 1 / 10, status: 1 / 40 };
+/** The size of each time budget: how much hashing may run in one burst. */
 const HASH_BURST_MS = 100;
 /**
- * Consistency checks are spaced so that they normally use half of their time budget. The budget
- * then runs out only when the node replays its log, which runs many checks in quick succession.
+ * If hashing is slow, only some consistency checks compute a hash, so that hashing takes at most
+ * this fraction of the node's time. That is half of the budget. The budget then runs out only when
+ * the node replays its log, which runs many checks in quick succession.
  */
 const CHECK_TARGET_TIME_FRACTION = HASH_TIME_FRACTIONS.check / 2;
-/** A hash that takes at most this long runs at every check. There are at most four checks a second. */
+/**
+ * If hashing takes at most this long, every consistency check computes a hash. There are at most
+ * four checks a second.
+ */
 const QUICK_HASH_MAX_MS = 25;
 
 type HashPurpose = "check" | "status";
@@ -58,8 +65,9 @@ export class ApplicationCost {
   }
 
   /**
-   * The interval between consistency checks that call `hash`, on the cluster's replicated clock. 0
-   * means that every check calls it.
+   * The interval between the consistency checks that compute a hash, or 0 if every check does. The
+   * interval is measured in cluster time, which comes from the log entries and so is the same on
+   * all members.
    */
   get hashPeriodMs(): number {
     if (this.#lastHashDurationMs <= QUICK_HASH_MAX_MS) return 0;
@@ -78,10 +86,12 @@ export class ApplicationCost {
   }
 
   /**
-   * Whether this consistency check should hash, because the cluster's clock has crossed a multiple
-   * of `hashPeriodMs` since the previous check. Members can compare their hashes only if they hash
-   * at the same log entry. Their periods may differ, but all are powers of two. So whenever the
-   * member with the longest period hashes, so do the others.
+   * Whether this consistency check should compute a hash. That is so if the cluster time has passed
+   * a multiple of `hashPeriodMs` since the previous check.
+   *
+   * Members can compare hashes only if they hash at the same log entry. Each member has its own
+   * `hashPeriodMs`, but that value is always a power of two. So whenever the member with the
+   * longest interval hashes, so do the others.
    */
   isHashDue(previousCheckTimeMs: number, clusterTimeMs: number): boolean {
     const periodMs = this.hashPeriodMs;

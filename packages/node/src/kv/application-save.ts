@@ -58,13 +58,20 @@ export class ApplicationSave implements SavedChunks {
     return this.#state === "complete" && this.#queue.length === 0;
   }
 
-  /** @throws ApplicationError */
+  /**
+   * Removes and returns the next chunk. Null if no chunk is ready, or all chunks have been taken.
+   * @throws ApplicationError if the application or this save has failed.
+   */
   take(): Uint8Array | null {
     this.#callbacks.throwIfFailed();
     assert(this.#state !== "released", "an abandoned save was read");
     return this.#queue.shift() ?? null;
   }
 
+  /**
+   * Reads the next batch of chunks from the application. Returns null if chunks are still queued,
+   * or if the save has ended.
+   */
   fill(clock: Clock): Promise<void> | null {
     if (this.#state !== "open" || this.#queue.length > 0) return null;
     return (this.#pendingBatch ??= this.#pullBatch(clock));

@@ -41,7 +41,7 @@ export interface CommandContext {
   /**
    * The leader's clock when it proposed the command, in ms since 1970. It can be lower than the
    * previous command's time, if the clock was set back or a new leader's clock is behind. It is 0
-   * for commands logged before data format 9.
+   * for commands logged before the cluster was upgraded to version 9 of the data format.
    */
   readonly timeMs: number;
 }
@@ -64,7 +64,10 @@ export interface StreamingApplication extends Omit<Application, "save" | "load">
   loadChunks(chunks: AsyncIterable<Uint8Array>): Promise<void>;
 }
 
-/** What an {@link Application} or a {@link StreamingApplication} adds to serve `client.query`. */
+/**
+ * Implement this too in an {@link Application} or a {@link StreamingApplication}, to answer
+ * `client.query` calls.
+ */
 export interface QueryHandler {
   /** Required as an opt-in: without it, a method called `query` is not exposed to clients. */
   readonly answersQueries: true;

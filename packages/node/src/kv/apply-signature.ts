@@ -13,12 +13,14 @@ const PARAMETER_WITH_LITERAL_DEFAULT =
   /^[\p{ID_Continue}$]+=[!+-]*(?:true|false|NaN|Infinity|0|"")$/u;
 
 /**
- * Whether an application's `apply` can be passed the command's context as its second argument. Up
- * to version 0.3, `apply` got only the command, so a program may use the second parameter for its
- * own purpose, as in `apply(command, dryRun = false)`. Passing the context would silently turn
- * `dryRun` on.
- * This inspects the function's source. It returns false only if the second parameter defaults to a
- * boolean, a number or a string, and the function does not visibly use it as the context.
+ * Whether it is safe to pass a context (the log entry's `index` and `timeMs`) as the second
+ * argument of a user's `apply` function. Up to version 0.3, `apply` got only the command, so user
+ * code may use the second parameter for its own purpose, as in `apply(command, dryRun = false)`.
+ * Passing the context would silently turn `dryRun` on.
+ *
+ * The check inspects the function's source. The result is false only if the second parameter
+ * defaults to a boolean, a number or a string, and the function reads neither `index` nor `timeMs`
+ * from that parameter.
  */
 export function takesContext(apply: object): boolean {
   const tokens = [...Function.prototype.toString.call(apply).matchAll(TOKEN)]

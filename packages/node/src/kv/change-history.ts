@@ -7,9 +7,9 @@ import { revisionCompactedRefusal } from "./mvcc/revision-check.ts";
 import { authorOf, timeOf } from "./primitives/stamp.ts";
 
 /**
- * The refusal for a lookup by time while the cluster records no timestamps. It avoids the code
- * `notUpgraded`, which clients would retry in vain: an upgrade does not add timestamps to past
- * changes.
+ * The error for a lookup by time in a cluster that does not record timestamps yet. The code is
+ * `invalid`, because clients would retry `notUpgraded`. Retrying cannot help: an upgrade does not
+ * add timestamps to past changes.
  */
 const NO_TIMESTAMPS_REFUSAL: StoreRefusal = {
   code: "invalid",
@@ -26,14 +26,15 @@ export class ChangeHistory {
   }
 
   /**
-   * Returns one page of the selected changes, limited to the work allowed in one event loop
-   * iteration.
+   * Returns one page of the selected changes. The work per page is limited, so that the event loop
+   * is not blocked for long.
    */
   list(selection: ChangeSelection): Omit<HistoryReply, "type" | "requestId"> | StoreRefusal {
     const { versions, revision } = this.#state;
     if (!hasFeature(this.#state, "mvcc")) return { code: "notUpgraded" };
     const { cursor, isOldestFirst } = selection;
-    // A compaction has overtaken the cursor, so continuing would silently skip changes.
+    // The revision at the cursor has been compacted since the previous page, so continuing would
+    // silently skip changes.
     if (isOldestFirst && cursor !== null && cursor.revision < versions.compactRevision) {
       return revisionCompactedRefusal(versions, cursor.revision);
     }
@@ -43,7 +44,7 @@ export class ChangeHistory {
     return { revision, compactRevision: Math.max(0, versions.compactRevision), changes, rest };
   }
 
-  /** When the store was at its oldest readable revision, in ms since 1970. Null if that is unknown. */
+  /** The timestamp of the oldest revision that can still be read, in ms since 1970. Null if unknown. */
   get oldestTimeMs(): number | null {
     const oldest = this.#oldestTimedRevision();
     const revision = Math.max(0, this.#state.versions.compactRevision);
@@ -87,9 +88,10 @@ export class ChangeHistory {
   }
 
   /**
-   * When `revision` was written, or null if that is unknown. Times are stored with changes, so a
-   * revision without a change has no time. One such revision is the first after a restore. Another
-   * is revision 1, if an empty store was advanced from 0 to 1 because etcd starts there.
+   * When `revision` was written, or null if that is unknown. Timestamps are stored with puts and
+   * deletes, so a revision that changed no key has no timestamp. One example is the first revision
+   * after a restore. Another is revision 1, if an empty store was advanced from 0 to 1 to match
+   * etcd's initial revision.
    */
   #timeOfRevision(revision: number): number | null {
     const { versions } = this.#state;

@@ -23,11 +23,12 @@ import type { AppliedChange } from "./store-change.ts";
 import { applyClientChange, refusedChange, replyToDuplicate } from "./store-change.ts";
 import { countSteps } from "./transaction/transaction-check.ts";
 
+/** A command that writes to the store, or to the application (the user's own state machine). */
 type Change = KeyChange | StoreChange | (ApplicationCommand & CommandEnvelope);
 
 /**
- * The cost of decoding, validating, authorizing and replying to one command, or one step of a
- * transaction. It is in work units of about 50 ns (see ports/work.ts).
+ * The estimated CPU cost of decoding, validating, authorizing and replying to one command, or one
+ * step of a transaction. One work unit is about 50 ns (see ports/work.ts).
  */
 const WORK_UNITS_PER_STEP = 60;
 
@@ -36,7 +37,10 @@ export class ClientCommands {
   readonly #state: KvState;
   readonly #entry: LogEntry;
   readonly #application: () => HostedApplication;
-  /** The rights of the current command's sender. Null if it has no valid principal. */
+  /**
+   * The rights of the current command's sender (its `principal`). Null if the sender is not
+   * authenticated.
+   */
   #rights: Rights | null = null;
 
   constructor(state: KvState, entry: LogEntry, application: () => HostedApplication) {
@@ -86,9 +90,9 @@ export class ClientCommands {
   }
 
   /**
-   * Looks up a principal's rights. Returns null while the store's data format is below level 5,
-   * because snapshots in those formats cannot record who owns a session or lease. With null rights,
-   * new sessions and leases get no owner.
+   * Looks up a principal's rights. Returns null until the store is upgraded to version 5 of its
+   * data format, because older snapshot formats cannot record who owns a session or lease. With
+   * null rights, new sessions and leases get no owner.
    */
   #resolveRights(principal: Principal | null): Rights | null {
     return hasFeature(this.#state, "access") ? this.#state.access.rightsOf(principal) : null;
@@ -271,8 +275,8 @@ export class ClientCommands {
 function stepsIn(command: ClientCommand): number {
   if (command.kind === "txn") return 1 + countSteps(command.transaction);
   if (command.kind === "leaseKeepAlive") return command.leaseIds.length;
-  // An access change counts as enough steps to use up the work budget of one event loop iteration,
-  // because every open connection and stream must then be authorized again.
+  // After a change to users or roles, every open connection and stream must be authorized again.
+  // That is expensive, so charge the command the whole CPU budget of one event loop iteration.
   return command.kind === "changeAccess" ? WORK_BUDGET_PER_TURN / WORK_UNITS_PER_STEP : 1;
 }
 

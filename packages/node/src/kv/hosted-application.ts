@@ -20,11 +20,13 @@ type FailureHandler = (
 ) => ApplicationError;
 
 /**
- * Wraps the user's state machine, which is called the application. The store reaches the
- * application only through this wrapper. The wrapper shares no memory with the application and
- * validates what it returns. After a failure the application is never called again, unless the
- * failure was in a save for a backup.
- * Methods report a failure of the application by throwing {@link ApplicationError}.
+ * Wraps the user's state machine, which is called the application. The store calls the application
+ * only through this wrapper. The wrapper shares no buffers with the application, and validates the
+ * application's return values.
+ *
+ * If the application fails, the wrapper throws {@link ApplicationError} and never calls the
+ * application again. The exception is a failure in {@link saveForBackup}, which ends only that
+ * backup.
  */
 export class HostedApplication {
   /** The size of the application's state when it was last saved or loaded. */
@@ -62,8 +64,8 @@ export class HostedApplication {
   }
 
   /**
-   * Applies a command. Returns null if the application's reply is not bytes. That fails only the
-   * sender's request and not the node, because the command ran to completion.
+   * Applies a command. Returns null if the application's reply is not a Uint8Array. In that case
+   * the client's request fails, but the node keeps running, because the command ran to completion.
    */
   apply(command: Uint8Array, context: CommandContext): Uint8Array | null {
     this.#cachedHash = null;
@@ -126,9 +128,9 @@ export class HostedApplication {
   }
 
   /**
-   * Abandons the open saves, and loads `chunks` into the application. Rejects if the application
-   * fails, or if reading `chunks` does. The application's state is undefined until the promise
-   * resolves.
+   * Cancels the saves in progress, and loads `chunks` into the application. Rejects if the
+   * application fails or `chunks` cannot be read. The application's state must not be used until
+   * the promise resolves.
    */
   load(chunks: Chunks, clock: Clock): Promise<void> {
     this.#cachedHash = null;
@@ -136,7 +138,10 @@ export class HostedApplication {
     return (this.#loading = this.#load(chunks, clock));
   }
 
-  /** Unlike the other methods, it never throws. Do not call it during a load. */
+  /**
+   * Runs a read-only query on the application. Errors are returned, never thrown. Do not call this
+   * during a load.
+   */
   query(query: Uint8Array): QueryResult {
     if (this.#failure !== null || this.#closeController.signal.aborted) return { code: "stopping" };
     return runQuery(this.#application, unpooledCopy(query));
@@ -226,8 +231,8 @@ export class HostedApplication {
   }
 
   /**
-   * Like {@link hash}, for the periodic comparison of the members' states. Unless `isDue`, it
-   * computes nothing and returns the cached hash, if any.
+   * Like {@link hash}, but for the periodic check that all members have the same state. `isDue`
+   * says whether it is time to compute a new hash. If not, returns the cached hash, or null.
    */
   hashForCheck(isDue: boolean): string | null {
     if (isDue) {
@@ -280,10 +285,10 @@ export class HostedApplication {
 }
 
 /**
- * Whether to load the state with `loadChunks` instead of `load`. Some applications have both
- * methods. A streaming application may inherit a `load`, and a non-streaming one may have an
- * unrelated method named `loadChunks`. In that case `loadChunks` is used only if `save` is a
- * generator.
+ * Whether to load the state with `loadChunks` instead of `load`. If the application has both
+ * methods, `loadChunks` is used only if `save` is a generator. Both can exist because a streaming
+ * application may inherit a `load`, and a non-streaming application may have an unrelated method
+ * named `loadChunks`.
  */
 export function loadsChunks(application: object): application is StreamingApplication {
   const { save, load, loadChunks } = application as Record<string, unknown>;

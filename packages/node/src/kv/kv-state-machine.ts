@@ -53,15 +53,17 @@ const HASH_VERSION = 1;
  */
 const APPLICATION_HASHED_BIT = 0x80;
 /**
- * Compacted history is freed gradually. Each applied entry frees a fixed number of old changes,
- * plus a few for each change that it makes. Freeing must outpace the writes, because a snapshot may
- * be waiting for it.
+ * Compaction makes old key versions unreadable, but their memory is freed gradually. This freeing
+ * is called sweeping. Each applied entry frees a fixed number of old key changes, plus a few for
+ * each key change that the entry makes. Freeing must outpace the writes, because a snapshot may be
+ * waiting for it.
  */
 const CHANGES_FREED_PER_ENTRY = 16;
 const CHANGES_FREED_PER_NEW_CHANGE = 3;
 /**
- * Estimated CPU costs, in the work units of ports/work.ts. `ENTRY_WORK` is for applying an entry
- * that changes nothing. `LIST_ITEM_WORK` is for sorting and sending one item of a list.
+ * Estimated CPU costs, in work units. The node counts these units to limit what it does in one
+ * event loop iteration (see ports/work.ts). `ENTRY_WORK` is for applying an entry that changes
+ * nothing. `LIST_ITEM_WORK` is for sorting and sending one item of a list.
  */
 const ENTRY_WORK = 20;
 const LIST_ITEM_WORK = 20;
@@ -76,13 +78,14 @@ export interface LeaseView extends Lease {
  * (docs/reference/store.md). Every command that changes a key increments the revision, and old
  * versions stay readable until they are compacted.
  *
- * It is deterministic: the same entries give the same state and results on every node. It reads
- * nothing but the entries. An entry that is not a valid command changes nothing, and its result
- * reports that.
+ * The store is deterministic: the same entries give the same state and results on every node. It
+ * reads nothing but the entries. An entry that is not a valid command changes nothing, and its
+ * result reports that.
  *
- * A change in a session (Diss. §6.3) takes effect once, however often it appears in the log, and
- * every duplicate gets the original response. Sessions and leases expire by the timestamps that
- * leaders write into the log, never by this server's clock.
+ * A write in a client session (Diss. §6.3) takes effect once, however often it appears in the log,
+ * and every duplicate gets the original response. Leaders write timestamps into the log, and the
+ * highest one applied is the "cluster time". Sessions and leases expire by the cluster time, never
+ * by this server's clock.
  */
 export class KvStateMachine implements StateMachine<KvResult> {
   readonly applicationCost: ApplicationCost;
@@ -186,8 +189,9 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /**
-   * Sets the target revision for replaying an archive. The entry that reaches `revision` skips its
-   * remaining changes and lease expiries. Afterwards the store may only be saved, not used further.
+   * Sets the target revision for a point-in-time restore, which replays an archived log. The entry
+   * that reaches `revision` skips its remaining writes and lease expiries. Afterwards the store may
+   * only be saved, not used further.
    */
   stopAt(revision: number): void {
     this.#stopRevision = revision;
@@ -337,7 +341,10 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return new ChangeHistory(this.#state);
   }
 
-  /** Opens a view for reading whole ranges at the current revision. The caller must close it. */
+  /**
+   * Opens a reader that sees whole key ranges as they are at the current revision. The caller must
+   * close it.
+   */
   openView(listener: ViewListener): RangeView {
     return new RangeView(this.#state.versions, this.revision, listener);
   }
@@ -366,8 +373,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /**
-   * A lease's keys that are greater than `after`, sorted. They are views, valid until the next
-   * entry is applied.
+   * A lease's keys that are greater than `after`, sorted. The keys are not copied, so they are
+   * valid only until the next entry is applied.
    */
   leaseKeys(id: LeaseId, after: Uint8Array = new Uint8Array(0)): Uint8Array[] {
     const { leases, versions } = this.#state;
@@ -400,13 +407,16 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#state.versions.changes;
   }
 
-  /** The key of the change at `position`. It is a view, valid until the next entry is applied. */
+  /**
+   * The key of the change at `position`. The key is not copied, so it is valid only until the next
+   * entry is applied.
+   */
   changedKeyAt(position: number): Uint8Array {
     const { versions } = this.#state;
     return versions.keyOf(versions.changes.versionAt(position));
   }
 
-  /** The digest (see `digestOf`) of the key that was changed at `position`. */
+  /** The hash (see `digestOf`) of the key that was changed at `position`. */
   changedDigestAt(position: number): number {
     const { versions } = this.#state;
     return versions.keyDigestOf(versions.changes.versionAt(position));
@@ -496,8 +506,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /**
-   * Creates a scan that can prove that a watched range did not change in the compacted revisions.
-   * Valid until a snapshot is restored.
+   * Creates a scan that checks whether `range` stayed unchanged during the compacted revisions. If
+   * so, a watch on that range has missed no events. The scan is valid until a snapshot is restored.
    */
   idleRange(range: WatchedRange): IdleRangeScan {
     return new IdleRangeScan(this.#state.versions, range);
@@ -517,7 +527,10 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#state.versions.oldVersionBytes;
   }
 
-  /** Valid until a snapshot is restored. */
+  /**
+   * Statistics of the old key versions, for computing how much a compaction would free. Valid until
+   * a snapshot is restored.
+   */
   get oldVersions(): OldVersions {
     return this.#state.versions;
   }
@@ -546,8 +559,9 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /**
-   * Each session may always store a fixed number of replies for retries. This counts the replies
-   * above that number, over all sessions.
+   * Sessions store replies in order to answer retries, and each session is guaranteed room for a
+   * fixed number of them. This is the count of replies stored beyond that number, summed over all
+   * sessions.
    */
   get extraReplies(): number {
     return this.#state.sessions.excessReplyCount;
@@ -569,8 +583,9 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /**
-   * The state hash at an earlier index, which a leader proposes for comparison. Null if there is
-   * none yet, or the last check skipped a slow application's hash.
+   * The state hash at the last `maintain` command. A leader puts this hash in the next `maintain`
+   * command, so that each member can compare it with its own. Null if there is none yet, or if that
+   * command skipped the application's hash.
    */
   get lastCheck(): StateCheck | null {
     return this.#lastCheck;

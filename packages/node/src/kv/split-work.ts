@@ -11,38 +11,43 @@ import { isConditionalWrite } from "./transaction/conditional-write.ts";
 import { TransactionRun } from "./transaction/transaction-run.ts";
 
 /**
- * A large entry is applied in parts, with yields to the event loop between them. This is the work
- * budget of one part.
+ * A large entry is applied in parts, and the event loop runs between the parts. This is the maximum
+ * CPU cost of one part: a quarter of the budget of one event loop iteration. ports/work.ts defines
+ * the unit.
  */
 const WORK_BUDGET_PER_PART = WORK_BUDGET_PER_TURN / 4;
 const CHANGES_FREED_PER_STEP = 64;
 /**
- * The assumed CPU cost of one write, in work units (ports/work.ts). It is the cost of writing a
- * long key. If an entry's writes exceed the budget of one part, they are staged. That means that
- * they are made over several parts, and hidden from readers until all are done.
+ * The estimated CPU cost of one write, assuming a long key. If an entry's writes cost more than one
+ * part allows, they are staged: spread over several parts, and hidden from readers until all are
+ * done.
  */
 const WORK_PER_WRITE = 200;
 
 interface PreparedEntry {
   readonly entry: LogEntry;
   readonly command: DecodedCommand;
+  /** The evaluation of the entry's transaction, if the transaction is evaluated in parts. */
   readonly run: TransactionRun | null;
   /** Whether the decision to stage the entry's writes, or not to, has been made. */
   isStagingDecided?: boolean;
 }
 
 /**
- * Splits the slow work of applying an entry into parts: evaluating a transaction, writing many
- * keys, expiring leases, and freeing history. Reads between two parts are safe: an evaluation
- * changes nothing, staged writes are hidden, and each lease ends in a revision of its own. A reader
- * therefore sees only states that would also occur if the entry were applied at once.
+ * Applies a slow log entry in parts, so that the entry does not block the event loop. The slow
+ * tasks are evaluating a transaction, writing many keys, expiring leases, and freeing compacted
+ * history.
+ *
+ * Reads between two parts are safe: evaluating a transaction changes nothing, staged writes are
+ * hidden, and each expired lease's keys are deleted in a separate revision. A reader therefore sees
+ * only states that would also occur if the entry were applied at once.
  */
 export class SplitWork {
   readonly #state: KvState;
   readonly #createClientCommands: (entry: LogEntry) => ClientCommands;
   /**
-   * How many changes of compacted history are still to be freed by {@link sweep}. Each applied
-   * entry raises this number.
+   * Compaction frees old key changes gradually. This is the number of changes that {@link sweep}
+   * still has to free. Each applied entry raises this number.
    */
   #sweepBacklog = 0;
   #leaseExpiry: { readonly hashBefore: string; readonly expiredLeases: Iterator<Lease> } | null =
@@ -107,7 +112,10 @@ export class SplitWork {
     return prepared?.entry === entry ? prepared.command : decodeCommand(entry.data);
   }
 
-  /** Ends the expired leases that {@link prepare} has not already ended. */
+  /**
+   * Ends the expired leases that {@link prepare} has not already ended. Once the store has reached
+   * `stopRevision`, stops at the first lease that has keys.
+   */
   expireLeases(stopRevision: number): void {
     const { leases, clusterTimeMs } = this.#state;
     this.#endLeases(
@@ -151,8 +159,8 @@ export class SplitWork {
   }
 
   /**
-   * Stages the writes of a large change. Staging cannot be undone, so this first checks that the
-   * change will be accepted.
+   * Starts staging a command's writes if they are too many for one part, and returns whether it
+   * did. Staging cannot be undone, so this first checks that the command will be accepted.
    */
   #stageIfLarge(prepared: PreparedEntry, workBudget: number): boolean {
     const { entry, command, run, isStagingDecided = false } = prepared;
@@ -173,10 +181,7 @@ export class SplitWork {
     return true;
   }
 
-  /**
-   * Ends the leases in `expiredLeases`. Returns true if it stopped because the budget `workBudget`
-   * ran out.
-   */
+  /** Ends the leases in `expiredLeases`. Returns true if it stopped because `workBudget` ran out. */
   #endLeases(expiredLeases: Iterator<Lease>, workBudget: number, stopRevision = Infinity): boolean {
     const state = this.#state;
     const stopAtWork = state.versions.work + workBudget;

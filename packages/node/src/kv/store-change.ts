@@ -26,8 +26,8 @@ export interface AppliedChange {
 }
 
 /**
- * A transaction to apply. Its evaluation may have begun before its log entry is applied; `run` then
- * holds the progress so far.
+ * A transaction to apply. The node may start evaluating a transaction before it applies the log
+ * entry. `run` is that evaluation, if one has been started.
  */
 export type PreparedTransaction = TransactionChange & { readonly run?: TransactionRun };
 
@@ -68,7 +68,11 @@ function reuseOrCreateRun(
   return canReuseRun ? run : new TransactionRun(state, transaction, start);
 }
 
-/** Applies a client's change. `owner` is its sender. */
+/**
+ * Applies a client's write. A `KeyChange` puts or deletes one key. A `StoreChange` is a
+ * transaction, a compaction, or a lease grant or revocation. `owner` identifies the sender, who
+ * owns any lease that the command grants.
+ */
 export function applyClientChange(
   state: KvState,
   command: KeyChange | StoreChange,
@@ -96,7 +100,10 @@ export function refusedChange(
   };
 }
 
-/** The reply to a duplicate of a command whose result is `stored`. */
+/**
+ * The reply to a retry of a command that was already applied. `stored` is the result that the
+ * client's session kept.
+ */
 export function replyToDuplicate(
   state: KvState,
   stored: ChangeResult,
@@ -120,6 +127,11 @@ export function replyToDuplicate(
   return { kind: "refusal", revision, refusal: { code: "invalid", outcome: "unknown", message } };
 }
 
+/**
+ * Applies a put or delete of one key. `versions.find` returns the slot (storage position) of the
+ * key's current version, or `NO_SLOT` if the key does not exist. `sub` is the write's position
+ * within its revision.
+ */
 function applyKeyChange(state: KvState, command: KeyChange, at: EntryId): ChangeResult {
   const { versions } = state;
   const { key, ifRevision = null } = command;

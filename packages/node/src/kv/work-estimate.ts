@@ -18,9 +18,9 @@ import { findEvaluationPoint } from "./store-change.ts";
 import { LEGACY_LIMITS, UNCHARGED_FULL_SCANS } from "./transaction/transaction-limits.ts";
 
 /*
- * CPU costs, in the abstract work units defined in ports/work.ts. `WORK_PER_STEP` is the fixed cost
- * of each condition or operation in a transaction. If you change it or `WORK_PER_SCANNED_KEY`,
- * update docs/reference/store.md.
+ * CPU costs, in work units. One unit is about 50 ns (see ports/work.ts). `WORK_PER_STEP` is the
+ * fixed cost of each condition or operation in a transaction. If you change it or
+ * `WORK_PER_SCANNED_KEY`, update docs/reference/store.md.
  */
 const WORK_PER_STEP = 100;
 /**
@@ -32,8 +32,8 @@ const WORK_PER_KEY_DELETION = 60;
 const COMPARED_BYTES_PER_WORK = 512;
 /**
  * Bytes per work unit for a put with `ignoreValue`, which copies the current value. The copy is
- * deliberately charged 20 times its real cost. It runs while the store is being changed, when the
- * node cannot yield to the event loop.
+ * deliberately estimated at 20 times its real cost, because it runs while the store is being
+ * changed, when the node cannot yield to the event loop.
  */
 const COPIED_BYTES_PER_WORK = 4;
 
@@ -41,9 +41,10 @@ const ONE_KEY_EXTENT: RangeSizeBounds = { leaves: 0, slotCount: 1, liveKeyCount:
 const ALL_KEYS: KeyRange = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 
 /**
- * An upper bound on the work of applying one write to the store as it is now. It omits one-time
- * costs whose results are cached: the first scan of a deleted key, and the first walk through a
- * key's history. Only a leader uses the estimate, so it is not part of the replicated state.
+ * Estimates an upper bound on the CPU work of applying one write to the current store. The leader
+ * uses the estimate to decide whether a write is too expensive. The estimate is not part of the
+ * replicated state. It omits one-time costs whose results are cached: the first scan of a deleted
+ * key, and the first walk through a key's history.
  */
 export class WorkEstimate {
   readonly #state: KvState;
@@ -61,11 +62,15 @@ export class WorkEstimate {
   #scannableKeysLeft: number = LIMITS.scannedKeys.value;
   #deletesLeft: number;
   /**
-   * The cost of the scanned keys that count against `#scannableKeysLeft`. It is summed over the whole
-   * transaction, not per branch.
+   * The total per-key cost of the scans that are subject to the limit on scanned keys. It is summed
+   * over the whole transaction, not per branch.
    */
   #scannedKeyWork = 0;
   #writtenBytes = 0;
+  /**
+   * Whether the store has the feature `largeRevisions`. With that feature, conditions and deletes
+   * may cover any number of keys.
+   */
   readonly #allowsLargeDeletes: boolean;
   #deleteWork = 0;
   /**

@@ -9,10 +9,13 @@ import { TracedCore } from "../trace/traced-core.ts";
 import { FLAWED_CORES, type MissingRule } from "./replay/flawed-core.ts";
 import type { SimulatedCue, SimulatedPage } from "./replay/simulated-cue.ts";
 
-/** The recording of one node's Raft core, since the node last started. */
+/**
+ * A log of the inputs and outputs of one node's Raft core, since the node last started. Each input
+ * or output is one row of values.
+ */
 interface Trace {
   readonly bootId: string;
-  /** The trace rows recorded so far, as one flat array of values. */
+  /** The rows that have not been reported yet, flattened into one array. `END` follows each row. */
   readonly cells: Cells;
   /**
    * The Raft core's state at the start of the trace. It is reported only with the first rows, and
@@ -23,8 +26,9 @@ interface Trace {
 
 /**
  * A simulated cluster that records a run for the CLI to play back. The recording is a list of
- * events, called cues. A cue is either an injected fault, or the trace rows that the nodes have
- * recorded since the previous cue.
+ * playback events (`SimulatedCue`). An event holds either an injected fault, or the Raft inputs and
+ * outputs of every node since the previous event.
+ *
  * Elections run without PreVote and CheckQuorum (`plainElections`). If `missingRule` is given, the
  * nodes deliberately ignore that rule of Raft.
  */
@@ -43,7 +47,7 @@ export class RecordingCluster extends Cluster {
     this.#traces = traces;
   }
 
-  /** Returns the cues recorded since the last call. */
+  /** Returns the playback events recorded since the last call. */
   takeCues(): SimulatedCue[] {
     this.#addTraceCue();
     return this.#cues.splice(0);
@@ -83,6 +87,10 @@ export class RecordingCluster extends Cluster {
     this.#cues.push(cue);
   }
 
+  /**
+   * Moves every node's new trace rows into one playback event, with one page of rows per node.
+   * `isFresh` marks a node's first page since the node started.
+   */
   #addTraceCue(): void {
     const pages = [...this.#traces].map(([id, trace]): SimulatedPage => {
       const { bootId, cells, checkpoint } = trace;

@@ -24,12 +24,12 @@ type Scene = (Pick<NodeStatus, "nodeId" | "role" | "currentTerm" | "leaderId" | 
 
 interface SimulatedStory {
   readonly setup: SteppedClusterSetup;
-  /** A Raft core that lacks the rule that this story demonstrates. */
+  /** For {@link simulateStory}: a Raft core that lacks the rule that this story demonstrates. */
   readonly coreWithoutRule: typeof RaftCore;
   /**
-   * The rule that `recordStory` turns off in its own Raft core; it does not use `coreWithoutRule`.
-   * The "slow-link" story needs no value: its rule is pre-vote, which is always off in recorded
-   * runs.
+   * For {@link recordStory}: the name of the same rule, which the recording cluster turns off. The
+   * "slow-link" story omits this field, because its rule is pre-vote, and recorded runs never use
+   * pre-vote.
    */
   readonly missingRule?: MissingRule;
   prepare(cluster: Cluster): void;
@@ -124,9 +124,9 @@ export function simulateStory(name: string, hasRule: boolean): Scene[] {
 }
 
 /**
- * Like {@link simulateStory}, but also records the faults and Raft trace events ("cues") that the
- * CLI animates. `parts[0]` has the cues from `prepare`, and `parts[i + 1]` has the cues that lead
- * to `scenes[i]`.
+ * Like {@link simulateStory}, but also records the events that the CLI animates. Each event
+ * (`SimulatedCue`) is an injected fault or a piece of the nodes' Raft traces. `parts[0]` has the
+ * events of `prepare`, and `parts[i + 1]` has the events that lead to `scenes[i]`.
  */
 export function recordStory(
   name: string,

@@ -41,17 +41,21 @@ const CHECK_INTERVAL_MS = 250;
  */
 const TIMESTAMP_INTERVAL_MS = 1000;
 /**
- * History is kept for a set time, so the current revision is regularly sampled together with the
- * clock. Reading the clock costs more than applying a small entry, so a sample is taken only once
- * per this many entries.
+ * Compaction keeps history for a set time, so it must know when each revision was current. While
+ * entries are applied, the revision and the time are recorded once per this many entries. Doing so
+ * for every entry would be slow: reading the clock costs more than applying a small entry.
  */
 const ENTRIES_PER_RETENTION_SAMPLE = 64;
 
 /**
- * A leader's background work, proposed through the log so that every member does the same. It
- * expires leases, compacts history, and has the members compare their state hashes. It also raises
- * the store's `level`, which is its data format version, to the highest that all members support.
- * An idle cluster without leases writes nothing.
+ * Runs a leader's background work. The work is proposed through the log, so that every member does
+ * the same. An idle cluster without leases writes nothing.
+ *
+ * A periodic `maintain` command expires leases, compacts history, and has the members compare their
+ * state hashes. Leases expire by the cluster clock: the time that leaders stamp on their commands.
+ *
+ * An `upgrade` command raises the store's `level` (its data format version) to the highest that all
+ * members support.
  */
 export class Housekeeper implements DriverObserver<KvResult> {
   readonly #node: Dependencies;
@@ -70,11 +74,11 @@ export class Housekeeper implements DriverObserver<KvResult> {
    */
   #termOfProposedEpoch = 0;
   #applicationHashChecksLeft = 0;
-  /** The cluster time of the application's last command. */
+  /** The cluster time of the last command for the application (the user's own state machine). */
   #lastApplicationCommandMs = 0;
   #appliedIndex = 0;
   #appliedTerm = 0;
-  /** What {@link #appliedIndex} was at the last step. */
+  /** The value of {@link #appliedIndex} at the previous `onStep` call. */
   #appliedAtLastStep = 0;
 
   constructor(node: Dependencies) {
@@ -112,8 +116,9 @@ export class Housekeeper implements DriverObserver<KvResult> {
     const { store } = this.#node;
     if (this.#needsEpoch(after.currentTerm)) this.#beginEpoch(after.currentTerm);
     else if (store.level < NEWEST_LEVEL) this.#proposeUpgradeIfAllowed(after);
-    // The etcd API serves no requests while the store is at revision 0. Marking the API as served
-    // creates the first revision, so do it now instead of at the next periodic check.
+    // The etcd API serves no requests while the store is at revision 0. The `markEtcdApi` command
+    // creates the first revision, so propose that command now instead of at the next periodic
+    // check.
     if (store.revision === 0) this.#recordWhetherEtcdIsServed();
     this.#timer ??= this.#node.clock.after(CHECK_INTERVAL_MS, () => this.#runPeriodicMaintenance());
   }
@@ -168,12 +173,13 @@ export class Housekeeper implements DriverObserver<KvResult> {
   #proposeUpgradeIfAllowed({ origin, currentTerm }: RaftView): void {
     const { store, roster, upgradeHold } = this.#node;
     if (origin === null || this.#isProposing || upgradeHold?.isHeld === true) return;
-    // An operator can block automatic upgrades (`blockedLevel` above 0), but `isHeld` ignores that
-    // for a new store. An old store may also look new until this leader has applied its log, so
-    // wait until then.
+    // An operator may have blocked automatic upgrades (`blockedLevel` above 0). New clusters are
+    // exempt, and `isHeld` recognizes them by the store's low level. But an existing cluster's
+    // store may also have a low level until the log is applied. So wait until an entry of this term
+    // is applied.
     if ((upgradeHold?.blockedLevel ?? 0) > 0 && this.#appliedTerm < currentTerm) return;
-    // Level 2 is always safe here. The cluster has an `origin` (the unique id of its history),
-    // which it gets only if every member supports level 2.
+    // Every member supports at least level 2, because the cluster has an `origin`. An origin is the
+    // unique id of a cluster's history, and is assigned only once all members support level 2.
     const level = Math.max(2, roster.commonSupportedLevel());
     if (level > store.level) this.#propose({ kind: "upgrade", level });
   }
@@ -209,8 +215,8 @@ export class Housekeeper implements DriverObserver<KvResult> {
   #runPeriodicMaintenance(): void {
     const { clock, store, clusterClock } = this.#node;
     this.#timer = clock.after(CHECK_INTERVAL_MS, () => this.#runPeriodicMaintenance());
-    // Report a step to the cluster clock. An idle leader may take no Raft step for a long time,
-    // which that clock would mistake for a paused process.
+    // The cluster clock treats a long gap between `onStep` calls as a paused process. An idle
+    // leader can have such gaps too, so call `onStep` here.
     const view = this.#view;
     if (view !== null) clusterClock.onStep(view, view, this.#isServingWrites(view));
     this.#retention.sample();

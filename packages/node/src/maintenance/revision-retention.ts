@@ -8,7 +8,10 @@ import type { Clock } from "../ports/clock.ts";
 const MIB = 1024 * 1024;
 /** Interval between samples of the store's revision. */
 const SAMPLE_INTERVAL_MS = 5000;
-/** Kubernetes needs at least this much history, because one paginated list may take that long. */
+/**
+ * The minimum history for a node that serves the etcd API. Kubernetes reads all pages of a list at
+ * one revision, and may need five minutes to do so.
+ */
 const ETCD_MIN_RETENTION_MS: number = 5 * 60 * 1000;
 
 /** A limit that can make the history shorter than `history-ms`. */
@@ -24,10 +27,11 @@ interface Sample {
  * Decides up to which revision a leader compacts the history. A revision is normally kept while it
  * is younger than `history-ms`, or among the last `history-revisions` revisions. It can be
  * compacted earlier if one of three size limits is exceeded:
- * - Quota: the store, including its history, is over its quota.
- * - Margin: the total size of the puts since that revision exceeds the size of the live data by
- * more than a margin.
- * - Bytes limit: the old versions are larger than `history-bytes`.
+ * - Quota: the store, including its history, must fit in its quota.
+ * - Margin: the puts in the history may add up to the size of the current keys and values, plus a
+ * fixed number of bytes (the margin).
+ * - Bytes limit: the overwritten and deleted versions of keys must fit in `history-bytes`.
+ *
  * See docs/internals/decisions/0050-history-is-measured-in-puts.md.
  */
 export class RevisionRetention {
@@ -40,6 +44,7 @@ export class RevisionRetention {
   readonly #bytesLimitCutoff = new CutoffFinder(freedBytesOf);
   /** Oldest first. */
   readonly #samples: Sample[] = [];
+  /** The last compaction that a size limit required: its time, its target revision, and the limit. */
   #lastSizeCompaction: (Sample & { readonly limit: HistoryLimit }) | null = null;
 
   constructor(store: KvStateMachine, limits: StoreLimits, clock: Clock) {
@@ -60,7 +65,10 @@ export class RevisionRetention {
     return revision > this.#revisionAtAge(historyMs) ? compaction.limit : null;
   }
 
-  /** Call often, on followers too, so that a new leader knows the age of its revisions. */
+  /**
+   * Records the store's current revision and the time. Call this often, on followers too, so that a
+   * new leader knows the age of its revisions.
+   */
   sample(): void {
     const nowMs = this.#clock.nowMs();
     const last = this.#samples.at(-1);
@@ -103,6 +111,7 @@ export class RevisionRetention {
     return this.#samples.findLast(({ atMs }) => atMs <= thenMs)?.revision ?? 0;
   }
 
+  /** The oldest revision that the margin limit allows keeping. */
   #oldestByMargin(): number {
     const { payloadBytes, keyCount, oldVersions } = this.#store;
     // The margin applies even if `history-bytes` is set, because it is the only limit that counts
@@ -158,11 +167,16 @@ export class RevisionRetention {
   }
 }
 
+/** The size of the key and value that `version` overwrote or deleted. 0 if the key did not exist. */
 function replacedBytesOf(store: OldVersions, version: number): number {
   const older = store.olderOf(version);
   return older === NO_SLOT || store.isDeletion(older) ? 0 : store.bytesOf(older);
 }
 
+/**
+ * The bytes that compacting `version` frees: the key's previous version, plus `version` itself if
+ * it is a tombstone and the key has no later version.
+ */
 function freedBytesOf(store: OldVersions, version: number): number {
   const older = store.olderOf(version);
   // If the key was put again after its deletion, the tombstone is freed with that put instead.
@@ -173,8 +187,9 @@ function freedBytesOf(store: OldVersions, version: number): number {
 }
 
 /**
- * The most changes that one `findCutoff` call examines, which takes about 10 ms. Clients cannot
- * write this many changes between two calls, so the scan always catches up.
+ * The most changes (puts or deletions of one key) that one `findCutoff` call examines. Examining
+ * this many takes about 10 ms. Clients cannot write this many changes between two calls, so the
+ * scan always catches up.
  */
 const CHANGES_PER_CALL_MAX = 131_072;
 

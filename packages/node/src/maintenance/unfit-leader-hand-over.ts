@@ -14,12 +14,14 @@ interface Dependencies extends ServiceDependencies {
 }
 
 /**
- * Transfers leadership to a voter that can write, if this leader's disk is full or its state
- * machine is loading a snapshot. A node in that state may have the whole log and win elections, but
- * cannot serve clients.
- * The Raft core makes a leader step down when a log write hangs, but that is not enough. If writing
- * a checkpoint or a snapshot reveals the full disk first, the leader starts refusing client writes.
- * It then makes no log write that could hang.
+ * A leader is unfit if its disk is full or its state machine is loading a snapshot. Such a node may
+ * have the whole log and win elections, but cannot serve clients. While this node is an unfit
+ * leader, this class tries to transfer leadership to a voter that can write.
+ *
+ * The Raft core makes a leader step down when a log write hangs, but that is not enough. The leader
+ * may discover the full disk while it writes a checkpoint or a snapshot. From then on it refuses
+ * client writes, so there is no log write that could hang.
+ *
  * If every voter's disk is full, this node remains leader: it still serves reads, and the voters
  * might be unable to persist their votes.
  */

@@ -6,9 +6,12 @@ import type { ProbeResult } from "./member-probe.ts";
 
 /** Whether an address may be assigned to a member, judged by probing the address. */
 export type AddressCheckResult =
-  /** `steps` are additional notes for the operator. */
+  /** The address is accepted. `steps` tells the operator what remains to be done. */
   | { readonly kind: "fine"; readonly steps: readonly string[] }
-  /** `force` overrides `quorumAtRisk`, but not `invalid`. */
+  /**
+   * The address is refused. The operator can use `force` to override a refusal with the code
+   * `quorumAtRisk`, but not one with the code `invalid`.
+   */
   | {
       readonly kind: "refused";
       readonly code: Extract<RequestErrorCode, "invalid" | "quorumAtRisk">;

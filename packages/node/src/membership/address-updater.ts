@@ -23,6 +23,7 @@ interface Dependencies extends Replica {
 
 /** A member whose advertised address is not the one in the configuration. */
 interface AddressMismatch {
+  /** Identifies the run of the member's process. It changes at every restart. */
   readonly bootId: string;
   /**
    * When probes began to fail at the configured address while succeeding at the advertised address.
@@ -165,7 +166,8 @@ export class AddressUpdater {
 
   /**
    * The address that member `id` advertises, and its boot id, which changes at every restart. A
-   * peer sends both in its Hello when it dials this node. Null if the peer is not connected.
+   * peer sends both in its handshake message (`Hello`) when it connects to this node. Null if the
+   * peer is not connected.
    */
   #advertisementOf(id: NodeId): Pick<Hello, "bootId" | "advertiseAddress"> | null {
     const { identity, transport } = this.#node;

@@ -6,9 +6,9 @@ import { readRefusedCopy, writeRefusedCopy } from "./copy-records.ts";
 import type { Replica } from "./replica.ts";
 
 /**
- * How long a restarted peer stays on probation: it is admitted, but its new boot id is not
- * persisted yet. This gives the peer time to contact the other members, any of which may know that
- * it runs on a copy of its data directory.
+ * Each process of a member has a unique boot id. When a peer connects with a new boot id, this node
+ * accepts the peer, but waits up to this long before it persists the id. During this probation the
+ * peer contacts the other members, which may detect that it runs on a copy of its data directory.
  */
 const PROBATION_MS = 2000;
 const RETRY_MS = 100;
@@ -42,8 +42,9 @@ export class CopyCheck {
   }
 
   /**
-   * Whether the sender of a hello has lost data. The hello's `standing` reports the sender's term,
-   * vote and log position. Data was lost if these are behind what the sender acknowledged earlier.
+   * Whether the sender of a hello (the handshake message) has lost data. `standing` holds the
+   * sender's current term, vote and log position. Data was lost if these are behind what the sender
+   * acknowledged earlier.
    */
   showsDataLoss({ from, standing }: Hello): boolean {
     return standing !== undefined && describeLoss(this.acknowledgedBy(from), standing) !== null;
@@ -57,8 +58,9 @@ export class CopyCheck {
   }
 
   /**
-   * Checks a hello that comes from a member's known data directory, but has a new boot id. Each
-   * process has its own boot id, so the sender has either restarted or runs on a copy.
+   * Checks a hello whose data directory id (`incarnation`) is known, but whose boot id is new. The
+   * sender has either restarted, or runs on a copy of the directory. Resolves with a refusal for a
+   * copy, and otherwise with null.
    */
   async check(hello: Hello): Promise<HelloRefused | null> {
     const { transport, clock } = this.#node;
@@ -94,6 +96,10 @@ export class CopyCheck {
     return null;
   }
 
+  /**
+   * Explains why the sender must be running on a copy, or returns null. `bootNumber` counts how
+   * often the data directory was opened, so every real restart increases it.
+   */
   #findCopyEvidence({ from, bootNumber, bootId, standing }: Hello): string | null {
     const recordedBootNumber = this.#admission.lastBootOf(from)?.bootNumber ?? 0;
     if ((bootNumber ?? 0) <= recordedBootNumber) {

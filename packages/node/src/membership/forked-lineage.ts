@@ -44,13 +44,14 @@ export class ForkCheck {
 
   /**
    * Returns a refusal if the peer's history has forked from this node's, or else null. The refusal
-   * only rejects this connection: it does not tell the peer to withdraw from Raft.
+   * only rejects this connection: it does not tell the peer to stop taking part in Raft.
    */
   check(peer: Hello): HelloRefused | null {
     const { identity, store, driver } = this.#node;
     const forkRevision = findForkRevision(store, peer);
     // `origin` is an id that a cluster gets when it is created, and that changes at each restore.
-    // If the peer's origin differs, `Admission` refuses the peer with a more accurate reason.
+    // If the peer's origin differs, leave the refusal to the `Admission` class, which gives a more
+    // accurate reason.
     if (forkRevision === null || peer.origin !== driver.view().origin?.id) return null;
     const forkDescription = `${peer.from} continues differently after revision ${forkRevision}`;
     this.#stopIfOnLosingSide(
@@ -78,8 +79,8 @@ export class ForkCheck {
     const peerConfigAheadBy = (configurationIndex ?? 0) - ownView.configurationIndex;
     const { voters, votersOutgoing } = ownView.configuration;
     // This node believes that it is the only voter, but the peer has a newer configuration. So this
-    // node's disk was reverted to before the cluster grew. The node withdraws from Raft at once. A
-    // quorum check would be useless, because a sole voter always passes it.
+    // node's data must be an old copy, from before the cluster grew. The node stops taking part in
+    // Raft at once. A quorum check would be useless, because a sole voter always passes it.
     if (
       peerConfigAheadBy > 0 &&
       [...voters, ...votersOutgoing].every((id) => id === identity.nodeId)

@@ -18,16 +18,17 @@ import type { UpgradeHold } from "./upgrade-hold.ts";
 import { RefusalEvents } from "../reports/refusal-events.ts";
 
 /**
- * The maximum number of peers listed in a hello message to a client. A client normally recognizes
- * its cluster by the origin. That is the unique id of a lineage: the cluster's history since a
- * bootstrap, restore or recovery. Until the cluster has an origin, the client recognizes it by this
- * list of peers.
+ * The maximum number of peers listed in a hello (the first message on a connection) to a client.
+ *
+ * Each bootstrap, restore or recovery starts a new history of the cluster, called a lineage. The
+ * lineage gets a unique id, called the origin. A client normally recognizes its cluster by the
+ * origin. Until the cluster has an origin, the client uses this list of peers instead.
  */
 const PEERS_FOR_CLIENTS_MAX = 16;
 /**
- * When a hello to a client lists this many epochs, it omits the peers in order to fit in a frame.
- * An epoch identifies one leader's part of the history. A cluster that has had this many leaders
- * already has an origin, so clients do not need the peers.
+ * A hello to a client also lists epochs: one record for each leader that the cluster has had. With
+ * this many epochs, the hello omits the peers in order to fit in a frame. A cluster that has had
+ * this many leaders already has an origin, so clients do not need the peers.
  */
 const OMIT_PEERS_AT_EPOCH_COUNT = 32;
 
@@ -38,15 +39,17 @@ interface HandshakeCallbacks {
    */
   readonly onSuperseded: (replacement: Replacement) => void;
   /**
-   * Called if this node's committed history has forked from a peer's, and this node must give way.
-   * That is the case if the peer's history lacks changes that this node has applied, and the peer
-   * has a leader.
+   * Called if this node and a peer have committed different histories, and the peer's history takes
+   * precedence. That is the case if the peer has a leader, and its history lacks changes that this
+   * node has applied.
    */
   readonly onLosingFork: (evidence: string) => void;
 }
 
 interface Dependencies extends Replica {
+  /** Knows the members' addresses. */
   readonly roster: Roster;
+  /** Knows which data format version (`level`) peers must support. */
   readonly upgradeGuard: UpgradeGuard;
   /**
    * Keeps the data format at its current version until an operator finishes the upgrade. Members
@@ -54,20 +57,23 @@ interface Dependencies extends Replica {
    */
   readonly upgradeHold: UpgradeHold;
   /**
-   * Decides whether this node may exchange Raft messages. Its `standing` is the node's term, vote
-   * and log position. Its `exclusion` is set if the node is barred for running on a stale copy of a
-   * data directory.
+   * Decides whether this node may exchange Raft messages. A node that runs on a stale copy of a
+   * data directory is excluded from Raft. `exclusion` then holds the reason, as a refusal message.
    */
   readonly participation: Participation;
 }
 
 /**
- * The node's side of handshakes: builds its hello, admits or refuses others, and reports refusals
- * as events.
+ * Handles the handshake that opens every connection. Builds this node's hello, admits or refuses
+ * the other side based on its hello, and reports refusals as events.
+ *
+ * A hello's `incarnation` is the id of the sender's data directory. Its `standing` is the sender's
+ * term, vote and last log index.
  */
 export class Handshakes {
   readonly #callbacks: HandshakeCallbacks;
   readonly #node: Dependencies;
+  /** Detects a peer that runs on a copy of a member's data directory, such as a clone or a backup. */
   readonly #directoryCopyCheck: CopyCheck;
   readonly #forkCheck: ForkCheck;
   /**
@@ -79,8 +85,8 @@ export class Handshakes {
   readonly #bootstrapPeers: BootstrapPeers;
   readonly #refusalEvents: RefusalEvents;
   /**
-   * Each member's etcd API URL. Kept while a peer is down, because etcd's clients replace their
-   * endpoints with this list.
+   * Each member's etcd API URL. A URL is kept while its member is down, because etcd's clients
+   * replace their endpoints with this list and would otherwise forget that member.
    */
   readonly #etcdUrls = new Map<NodeId, string | undefined>();
   /**
@@ -157,8 +163,8 @@ export class Handshakes {
     const isPeer = hello.role === "peer" && hello.clusterId === this.#node.identity.clusterId;
     if (isPeer) this.#checkSuperseded(hello.from, hello);
     const { exclusion } = this.#node.participation;
-    // This node is excluded, so it refuses every peer. The exclusion's own code,
-    // `wrongIncarnation`, would tell the peer that the peer's data directory is at fault. Send
+    // An excluded node refuses every peer. `exclusion` has the code `wrongIncarnation`, but the
+    // peer would take that code to mean that the peer's own data directory is at fault. Send
     // `wrongNode` instead.
     if (isPeer && exclusion !== null) return { ...exclusion, code: "wrongNode" };
     // Check for a fork first. Admission uses this node's records of the members, and those say
@@ -187,8 +193,8 @@ export class Handshakes {
   }
 
   /**
-   * Call when the origin or the epochs have changed. Sends them to the clients that use them to
-   * detect a changed history.
+   * Call when the origin or the epochs have changed. Sends both to each client that asked for them
+   * in its hello. Such a client uses them to detect a restore or recovery.
    */
   sendHistoryUpdate(connections: Iterable<Connection>): void {
     const { origin = null, replaces } = this.hello(null, false);
@@ -231,11 +237,11 @@ export class Handshakes {
     this.#node.telemetry.emit(retiredEvent(this.#node.driver.view().configurationIndex));
   }
 
-  /** Whether the core may receive a message. */
+  /** Whether a peer's message may be passed to the Raft core. */
   admitsMessage(from: NodeId, message: RaftMessage): boolean {
     if (!this.#node.participation.mayExchangeMessages) return false;
-    // Check again: if this node lagged at the handshake, the entries that it has applied since may
-    // reveal a fork.
+    // Check for a fork again. This node may have been too far behind to see the fork during the
+    // handshake, and may have applied more entries since.
     const hello = this.#admittedHellos.get(from);
     const forkRefusal = hello === undefined ? null : this.#forkCheck.check(hello);
     if (forkRefusal !== null) {
@@ -263,8 +269,8 @@ export class Handshakes {
   }
 
   /**
-   * Call when the origin or the store level (data format version) has changed. Disconnects the
-   * peers that would now be refused.
+   * Call when the origin or the data format version has changed. Disconnects the peers that would
+   * now be refused.
    */
   recheckPeers(): void {
     this.#node.transport.recheck((hello) => this.#admission.recheckLineage(hello));
@@ -279,8 +285,9 @@ export class Handshakes {
   #refuse(hello: Hello, refusal: HelloRefused, isPeer: boolean): HelloRefused {
     if (hello.role === "peer") this.#refusalEvents.refusesInbound(hello.from, refusal);
     if (refusal.code === "otherHistory") {
-      // Also close connections that were made to the refused server before its lineage was known.
-      // The real member of that name has another incarnation, and stays connected.
+      // The refused server belongs to another lineage. Also close the connections that were made to
+      // it before that was known. A real member with the same name has a different data directory
+      // id, and stays connected.
       const isSameServer = ({ from, incarnation }: Hello): boolean =>
         from === hello.from && incarnation === hello.incarnation;
       this.#node.transport.recheck((known) => (isSameServer(known) ? refusal : null));
@@ -305,8 +312,8 @@ export class Handshakes {
   }
 
   /**
-   * Calls `onSuperseded` if the peer `reportingPeer` says that its cluster has superseded this node's
-   * origin.
+   * Calls `onSuperseded` if `reportingPeer` says that its cluster has superseded this node's
+   * cluster. `replaces` lists the origins of the superseded clusters.
    */
   #checkSuperseded(reportingPeer: NodeId, { replaces }: Hello | HelloRefused): void {
     if (replaces === undefined || this.#isClusterSuperseded) return;
@@ -331,8 +338,8 @@ export class Handshakes {
   }
 
   /**
-   * Adds the epochs and the members' data directory ids to a hello for a client. A client that
-   * knows no origin identifies its cluster by those ids.
+   * Adds the epochs and the peers' data directory ids (`acquaintances`) to a hello for a client.
+   * Until the cluster has an origin, the client recognizes the cluster by those ids.
    */
   #withLineage(ownHello: Hello): Hello {
     const { store, driver } = this.#node;

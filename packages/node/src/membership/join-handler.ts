@@ -8,6 +8,7 @@ import { checkPromotionRisk } from "./provisional-members.ts";
 import type { Replica } from "./replica.ts";
 import { addressIn } from "./roster.ts";
 
+/** How often the leader looks for leftover learners to remove. */
 const SWEEP_INTERVAL_MS = 1000;
 
 interface Dependencies extends Replica {
@@ -27,12 +28,14 @@ type Blocker = string | { readonly forOperator: string };
 type JoinStep = MembersChange | Blocker | null;
 
 /**
- * Handles Join requests on the leader. A node that joins automatically uses its name plus a join
- * suffix as its id, such as `n1.3fa9c2`. If a member with the same name has stopped responding, the
- * new node replaces that member.
+ * Handles Join requests on the leader. A node that joins automatically forms its id from its name
+ * and six hexadecimal digits (the join suffix), such as `n1.3fa9c2`. If a member with the same name
+ * has stopped responding, the new node replaces that member.
+ *
  * The node repeats its request, and each request advances the join by one ordinary membership
  * change. That change is chosen from the current configuration alone, so a new leader can continue
- * the join.
+ * the join. In the configuration, `staging` lists the learners that will be promoted once they
+ * catch up, and `retired` lists the removed members.
  */
 export class JoinHandler {
   readonly #node: Dependencies;
@@ -47,6 +50,7 @@ export class JoinHandler {
     this.#node = node;
   }
 
+  /** Called with the Raft core's state before and after it has processed input. */
   onStep(before: RaftView, after: RaftView): void {
     if (after.role !== "leader") return;
     const isNewLeader = before.role !== "leader";
@@ -76,9 +80,9 @@ export class JoinHandler {
    */
   #removeAbandonedLearner(): void {
     const { configuration } = this.#node.driver.view();
-    // `learner` can be redundant only if the original `member` responds again. In addition, the
-    // learner must either have the member's address or be provisional. Provisional means that no
-    // operator has confirmed the replacement.
+    // `learner` was added to replace `member`. The learner is redundant if `member` responds again,
+    // and either both have the same address or no operator has confirmed the replacement
+    // (`isProvisional`).
     const makesRedundant = (member: NodeId, learner: NodeId): boolean =>
       this.#hasRecentContact(member) &&
       (isProvisional(learner, configuration) ||
@@ -94,7 +98,10 @@ export class JoinHandler {
     if (id !== undefined) void this.#propose({ kind: "remove", id });
   }
 
-  /** Never rejects. */
+  /**
+   * Advances the join by at most one membership change, and reports the join's status. The promise
+   * never rejects.
+   */
   async join(request: JoinRequest): Promise<JoinReply> {
     const { probe, driver } = this.#node;
     const { id, address, requestId } = request;
@@ -131,8 +138,10 @@ export class JoinHandler {
   }
 
   /**
-   * Returns why `id` may not become a voter automatically, or null if it may. `operatorCommand` is
-   * the `quorate member` subcommand that the message suggests to the operator.
+   * Returns why `id` may not become a voter automatically, or null if it may. A node that joined
+   * only because its data volume was not mounted disappears once the volume is mounted again, so
+   * the quorum must not depend on such a node. `operatorCommand` is the `quorate member` subcommand
+   * that the message suggests to the operator.
    */
   #checkAutoPromotion(id: NodeId, operatorCommand: string): Blocker | null {
     const risk = checkPromotionRisk(id, this.#node.driver.view().configuration, (memberId) =>
@@ -212,7 +221,10 @@ export class JoinHandler {
     );
   }
 
-  /** Resolves with the reason for a refusal, or null. */
+  /**
+   * Proposes a membership change. Resolves with null on success, or with the reason why the change
+   * failed.
+   */
   #propose(change: MembersChange): Promise<Blocker | null> {
     const { membership, driver } = this.#node;
     // Make the change conditional on the current configuration, so that if two nodes with the same

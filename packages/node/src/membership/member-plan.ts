@@ -15,8 +15,9 @@ export interface MemberChangePlan {
   /** The plan in words, for the operator. */
   readonly stepDescriptions: readonly string[];
   /**
-   * The second step of a replacement: which member to remove once its successor has caught up.
-   * Otherwise null.
+   * A replacement first adds the new member, and removes the old member once the new one has caught
+   * up. If this plan is the first step, this field holds the replacement that remains to be
+   * completed. Otherwise null.
    */
   readonly pendingReplacement: Replacement | null;
   /**
@@ -26,7 +27,10 @@ export interface MemberChangePlan {
   readonly newAddress: NewAddress | null;
 }
 
-/** The replacement of member `id` by `withId`. */
+/**
+ * A request to replace the member `id` with a new member, which has the id `withId` and listens at
+ * `address`.
+ */
 export interface Replacement {
   readonly id: NodeId;
   readonly withId: NodeId;
@@ -106,8 +110,9 @@ function planAdd(
 }
 
 /**
- * Plans the promotion of a learner, or the confirmation of a provisional voter. A voter is
- * provisional if it replaced a member of the same name and no operator has confirmed that yet.
+ * Plans the promotion of a learner, or the confirmation of a provisional voter. A node that has
+ * lost its data can rejoin under a new id, and so replace its earlier membership automatically.
+ * That may be an accident, so the new voter is provisional until an operator confirms it.
  */
 function planPromote(
   configuration: Configuration,
@@ -200,7 +205,7 @@ function planAddressUpdate(
 
 /**
  * Plans the next step of a replacement. The first step adds `withId` as a learner. Once that
- * learner has caught up, the second step swaps it for `id`.
+ * learner has caught up, the second step removes `id` and gives its role to `withId`.
  * @param leaderKnowledge `knownAddresses` holds every member's address. `hasCaughtUp` says that the
  * new member recently had every committed entry. It need not have them all right now, because under
  * continuous writes it may always be slightly behind.

@@ -14,18 +14,19 @@ export type ProbeResult =
       readonly kind: "otherNode";
       /** Null if the listener is not a Quorate node, or speaks another protocol version. */
       readonly hello: Hello | null;
-      /** Completes a sentence that starts with the address: "… is n3, not n2". */
+      /** Error text that is printed after the address, for example "is n3, not n2". */
       readonly reason: string;
     }
-  /** The expected node responded, but cannot become a member. `reason` includes the remedy. */
+  /** The expected node responded, but cannot become a member. `reason` says why, and how to fix it. */
   | { readonly kind: "unfit"; readonly reason: string }
   | {
       readonly kind: "noAnswer";
       /**
-       * `refused`: nothing is listening. `busy`: not probed, because too many probes are in flight.
+       * Why there was no answer. For example, `refused` means that nothing is listening. `busy`
+       * means that the probe was skipped because too many probes are in flight.
        */
       readonly code: ConnectionErrorKind | "busy";
-      /** Completes a sentence that starts with the address. */
+      /** Error text that is printed after the address, for example "refuses connections". */
       readonly reason: string;
     };
 
@@ -41,7 +42,8 @@ export interface MemberProbeOptions {
    */
   readonly transport?: TcpTransport;
   /**
-   * Timeout of one probe in ms, covering name lookup, connection and hello. Default: two seconds.
+   * Timeout of one probe in ms, covering the DNS lookup, connecting and the `Hello` handshake.
+   * Default: two seconds.
    */
   readonly timeoutMs?: number;
 }

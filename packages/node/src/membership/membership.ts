@@ -47,11 +47,13 @@ interface Dependencies extends Replica {
 }
 
 /**
- * Turns an operator's requests into configurations, one step at a time (Raft §6, Diss. ch. 4). A
- * replacement has two steps. First the new member catches up as a learner. Then it replaces the old
- * member in a single joint change, so the quorum never grows. The pending second step is kept only
- * in this leader's memory. After a leader change, the request must be repeated, and the new leader
- * then continues from the current configuration.
+ * Turns membership change requests into Raft configuration changes, one step at a time (Raft §6;
+ * Ongaro's dissertation, chapter 4).
+ *
+ * Replacing a member takes two steps. First the new member catches up as a learner. Then it
+ * replaces the old member in a single joint consensus change, so the quorum never grows. The
+ * pending second step is kept only in this leader's memory. After a leader change, the request must
+ * be repeated, and the new leader then continues from the current configuration.
  */
 export class Membership {
   readonly #node: Dependencies;
@@ -237,10 +239,14 @@ export class Membership {
     if (risk !== null) return refused("quorumAtRisk", risk);
     if (change.kind === "remove" || change.kind === "updateAddress") return plan;
     const id = change.kind === "replace" ? change.withId : change.id;
-    // Mark `id` as confirmed, except that only an operator may confirm a provisional member. A
-    // member that replaces nobody needs the mark too. `isProvisional` is true for an unconfirmed id
-    // that shares its name with another current or former member. So without the mark, `n1.3fa2c9`
-    // would become provisional as soon as its replacement `n1.77b0e4` joined.
+    // Mark the member as confirmed, so that it does not count as provisional. An automatic change
+    // skips this for a member that is already provisional, because only an operator may confirm
+    // that member.
+    //
+    // Even a member that replaces nobody must be confirmed. An id such as `n1.3fa2c9` consists of a
+    // name and a suffix. An unconfirmed member counts as provisional if any other current or former
+    // member has the same name. So an unconfirmed `n1.3fa2c9` would become provisional as soon as
+    // its own replacement, `n1.77b0e4`, joined.
     const isAutomatic = request.getAbortReason !== null;
     if (isAutomatic && isProvisional(id, view.configuration)) return plan;
     return { ...plan, target: { ...plan.target, ...withConfirmed(id, view.configuration) } };

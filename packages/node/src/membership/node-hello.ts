@@ -28,10 +28,12 @@ import type { NodeIdentity } from "../reports/node-status.ts";
 import type { Replica } from "./replica.ts";
 
 /**
- * The capabilities that a node announces in its handshake message, the hello. Do not add to this
- * list. Released versions refuse a hello with more than 16 capabilities, and a connection may
- * append two more, `bulk` and `tls`. Instead, announce a new request by raising `REQUEST_LEVEL`.
- * Announce a new log command by raising `NEWEST_LEVEL`, the newest data format version.
+ * The capabilities that a node announces in its handshake message, the hello.
+ *
+ * Do not add to this list. Released versions refuse a hello with more than 16 capabilities, and
+ * some connections append `bulk` and `tls` to these 14. Announce new features through the hello's
+ * two version numbers instead. For a new type of request, raise `REQUEST_LEVEL`. For a new log
+ * command, raise `NEWEST_LEVEL`, the newest supported data format version.
  */
 const CAPABILITIES: readonly string[] & { readonly length: 14 } = [
   ORIGIN_CAPABILITY,
@@ -50,16 +52,17 @@ const CAPABILITIES: readonly string[] & { readonly length: 14 } = [
   LARGE_VALUES_CAPABILITY,
 ] as const;
 
-/** What the sender of a hello has learned from its handshakes. */
+/** What this node has learned from earlier handshakes, and includes in its own hello. */
 export interface HelloSender {
   /**
-   * The id of the cluster's history (its "origin"), which the sender adopted when it joined with an
-   * empty log. Null if it adopted none.
+   * The origin of the cluster that this node joined, or null if it has not joined an existing
+   * cluster. An origin is the unique id that a cluster gets when it is bootstrapped, restored or
+   * recovered.
    */
   readonly joinedOriginId: OriginId | null;
   /**
-   * The nodes that the sender knows and announces in its hello, each with the id of its data
-   * directory. Null if it announces none.
+   * The nodes that this node knows, each with the id of its data directory. They are sent in the
+   * hello's `acquaintances` field. Null omits that field.
    */
   readonly knownNodes: readonly Founder[] | null;
 }
@@ -97,8 +100,10 @@ export function createHello(
 /**
  * Drops the oldest `epochs` until the hello fits in a frame. A hello is too large only if names and
  * addresses are very long.
- * An epoch marks one leader's tenure, and the receiver compares epochs to detect diverged
- * histories. Dropping old epochs is harmless: the receiver just has fewer to compare.
+ *
+ * Each epoch identifies a period during which one node was the leader. The receiver compares the
+ * list with its own to detect diverged histories. Dropping old epochs is harmless: the receiver
+ * just has fewer to compare.
  */
 export function dropEpochsToFit(hello: Hello): Hello {
   const { epochs = [] } = hello;

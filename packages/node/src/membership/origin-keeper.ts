@@ -6,8 +6,9 @@ import { allMembers } from "../raft/index.ts";
 import type { DriverObserver } from "../driver/driver-outcomes.ts";
 
 /**
- * The dependencies of {@link OriginKeeper}, which gives the cluster an origin. The origin is a
- * unique identity that tells this cluster's log from the log of any other cluster.
+ * The dependencies of {@link OriginKeeper}. A cluster's "origin" is a record in its Raft
+ * configuration that holds a random id. Nodes compare this id to detect that their logs come from
+ * different clusters.
  */
 export interface OriginKeeperOptions {
   readonly nodeId: NodeId;
@@ -15,8 +16,8 @@ export interface OriginKeeperOptions {
   readonly incarnation: Incarnation;
   readonly random: Random;
   /**
-   * The handshake message that member `id` sent over this node's current outbound connection. Null
-   * if there is no such message.
+   * The handshake message that member `id` replied with when this node connected to that member.
+   * Null if this node has no such connection now.
    */
   readonly outboundHelloOf: (
     id: NodeId,
@@ -28,12 +29,13 @@ export interface OriginKeeperOptions {
 }
 
 /**
- * Makes the leader propose an origin if the cluster has none. An origin consists of a random id and
- * a list of `founders`. The founders are the members at the time of the proposal, each with the id
- * of its data directory.
+ * Makes the leader propose an origin if the cluster has none. Besides its random id, an origin
+ * lists the members at the time of the proposal, each with the id of its data directory. This list
+ * is called `founders`.
+ *
  * Early builds of version 0.1 do not support origins. Such a build would drop the origin when it
- * takes a snapshot or leads a membership change. So the leader waits until every member is
- * connected and has declared support for origins.
+ * takes a snapshot, or changes the membership as the leader. So the leader waits until every member
+ * is connected and has declared support for origins.
  */
 export class OriginKeeper implements DriverObserver {
   readonly #options: OriginKeeperOptions;

@@ -33,9 +33,10 @@ export class Participation {
   }
 
   /**
-   * The term, vote and last log index that this node reports in its hello, so that peers can detect
-   * data loss. If detected corruption has truncated the log, the index is the log's former end
-   * (`voteFloor`), because the node still votes as if it had those entries.
+   * The term, vote and last log index that this node reports in its handshake message (`Hello`), so
+   * that peers can detect data loss. If the node has truncated its log because of corruption, it
+   * still votes as if it had the removed entries. It then reports where the log used to end, which
+   * is kept in `voteFloor`.
    */
   get reportedRaftState(): Standing {
     const { currentTerm, votedFor, lastLogIndex, voteFloor } = this.#node.driver.view();
@@ -57,12 +58,14 @@ export class Participation {
   }
 
   /**
-   * Excludes this node if a peer's reply to our hello shows that we have lost data. The reply's
-   * `acknowledged` is the term, vote and log index that we once acknowledged to that peer. If our
-   * state is now behind those values, data was lost.
-   * The peer cannot decide this from our hello, because a hello with old values may just have been
-   * delayed. Nor can the peer look for a new boot id: a virtual machine that is restored from a
-   * memory snapshot loses data, but keeps its boot id.
+   * Excludes this node if a peer's handshake reply shows that this node has lost data. The reply's
+   * `acknowledged` is the term, vote and log index that this node once acknowledged to that peer.
+   * If this node is now behind those values, data was lost.
+   *
+   * This node must make the check itself. The peer cannot rely on old values in a handshake,
+   * because the handshake may just have been delayed. Nor can the peer rely on noticing a restart:
+   * a virtual machine that is restored from a memory snapshot loses data without restarting the
+   * process, so its boot id stays the same.
    */
   excludeSelfIfDataLost({ acknowledged }: Hello): void {
     const loss =

@@ -1,10 +1,13 @@
 /*
- * A node that starts with an empty data directory can join as a new member, which replaces the
- * member that the node was before. That is right if its disk was lost. But the directory may be
- * empty only because its volume is not mounted. The new member then stores its data on the root
- * disk. If the volume is mounted later, it hides that data: the new member is lost, and the node
- * has the replaced member's data again. A replacement is therefore "provisional" until an operator
- * confirms it (docs/internals/decisions/0029-founding-is-an-act.md).
+ * A node that starts with an empty data directory can join under a new member id, which replaces
+ * its previous id. That is correct if its disk was lost.
+ *
+ * But the directory may be empty only because the data volume is not mounted. The new member then
+ * stores its data on the root disk. Mounting the volume later hides that data and brings back the
+ * replaced member's data, so the cluster loses the new member.
+ *
+ * The new member is therefore "provisional" until an operator confirms that it is on the right disk
+ * (docs/internals/decisions/0029-founding-is-an-act.md).
  */
 import type { Configuration, NodeId } from "@quorate/wire";
 import { isProvisional, nameOfMember } from "@quorate/wire";
@@ -12,8 +15,9 @@ import { majorityOf } from "../raft/index.ts";
 
 /**
  * Why `id` must not become a voter automatically, or null if it may. A quorum must remain even if
- * every provisional voter is lost and no unresponsive voter returns. Provisional members in
- * `staging` count as voters, because they are about to be promoted.
+ * every provisional voter is lost and no unresponsive voter returns. `configuration.staging` lists
+ * the learners that are about to be promoted, so the provisional members among them count as
+ * voters.
  */
 export function checkPromotionRisk(
   id: NodeId,

@@ -10,7 +10,10 @@ export interface QuorumImpact {
    * the change.
    */
   readonly summaryLines: readonly string[];
-  /** The description of the votes after the change: the last of `summaryLines`, without its label. */
+  /**
+   * How many voters respond and how many may fail after the change. This is the last of
+   * `summaryLines`, without its "votes:" or "votes after:" prefix.
+   */
   readonly votesAfterText: string;
   /** Voter failures tolerated after the change. Negative if too few voters are responding. */
   readonly faultToleranceAfter: number;
@@ -18,9 +21,9 @@ export interface QuorumImpact {
 
 /**
  * Works out how many failures the cluster would tolerate with `voters` as its new voters. `view` is
- * the leader's. A voter counts as failed if it is lagging, or has not replied for an election
- * timeout. A member that is being added counts as healthy, because it becomes a voter only once it
- * has caught up.
+ * the leader's Raft state, and `nodeId` is the leader's id. A voter counts as failed if it is
+ * lagging, or has not replied for an election timeout. A member that is being added counts as
+ * healthy, because it becomes a voter only once it has caught up.
  */
 export function describeQuorum(
   view: RaftView,

@@ -16,7 +16,7 @@ import type { Shortage, Volume } from "../storage/index.ts";
 import type { PeerBoot } from "../transport/peer-admission.ts";
 import type { TcpTransport } from "../transport/tcp-transport.ts";
 
-/** A node's durable state. */
+/** A node's data directory, which holds its durable state. */
 export interface NodeDirectory extends Storage {
   /** `bootNumber` counts how often a node has started with this directory. */
   readonly identity: { readonly bootNumber: number };
@@ -34,18 +34,24 @@ export interface NodeDirectory extends Storage {
    */
   rememberPeer(id: NodeId, peerBoot: PeerBoot, done: () => void): void;
   /**
-   * Raises the directory's required store level, which is its data format version. From now on,
-   * releases that do not support `level` refuse to open the directory.
+   * Records that the directory needs data format version `level` (called the store level). From now
+   * on, releases that do not support that version refuse to open the directory.
    */
   requireStoreLevel(level: number): void;
   /** The highest level that was ever passed to `requireStoreLevel`. */
   readonly requiredLevel: number;
   state(): "ok" | "full";
-  /** The exhausted resource that storage is waiting for, or null. */
+  /**
+   * The resource, such as disk space, that has run out and is blocking writes. Null if there is
+   * none.
+   */
   shortage(): Shortage | null;
-  /** Absent if the free space cannot be measured. */
+  /** Reports the disk's free space. Absent if the free space cannot be measured. */
   readonly volume?: Volume;
-  /** Calls `onLost` once if a file is lost beyond repair. No write completes after that. */
+  /**
+   * Registers `onLost`, which is called once if a file is deleted or replaced and the node cannot
+   * recreate it. `loss` describes what happened. No write completes after that.
+   */
   whenLost?(onLost: (loss: string) => void): void;
   /**
    * Registers a callback for when the snapshot file is lost, but the other files are intact.
@@ -67,11 +73,11 @@ export interface NodeEnvironment {
   readonly log: Log;
   /** Wall clock in ms since 1970. Used for display and for certificates' expiry, never for consensus. */
   readonly wallMs: () => number;
-  /** The URL that this node advertises to etcd clients. Absent without `etcd-listen`. */
+  /** The URL that this node advertises to etcd clients. Absent unless `etcd-listen` is set. */
   readonly etcdUrl?: string | undefined;
   /** How long an idle client session lasts. Default: ten minutes. */
   readonly sessionTtlMs?: number | undefined;
-  /** Collects metrics. Absent without `http-listen`. */
+  /** Collects metrics. Absent unless `http-listen` is set. */
   readonly meter?: Meter | undefined;
 }
 

@@ -19,7 +19,10 @@ import type { Replica } from "./replica.ts";
  */
 export type MemberLevels = ReadonlyMap<NodeId, number | null>;
 
-/** What a node knows about the members: where they are, and what they support. */
+/**
+ * What a node knows about the cluster's members: their addresses, and the features that they
+ * support. Peers report their features in `Hello`, the handshake message of a connection.
+ */
 export class Roster {
   readonly #node: Replica;
 
@@ -37,8 +40,9 @@ export class Roster {
   }
 
   /**
-   * Connects this node to every other member whose address is known. The field `told` is the peer's
-   * address according to this node's startup options.
+   * Connects this node to every other member whose address is known. `retired` lists the members
+   * that were removed from the cluster. The transport is also given each peer's address from this
+   * node's startup options, in the field `told`.
    */
   connect(view: LiveView, retired: readonly NodeId[]): void {
     const { identity, security, transport } = this.#node;
@@ -52,7 +56,7 @@ export class Roster {
 
   /**
    * The highest store level that each member supports. When this node dials a peer, the peer
-   * replies with a Hello that includes its level.
+   * replies with a Hello that includes its level. `answerOf` returns that Hello.
    */
   supportedLevelsByMember(): MemberLevels {
     const { identity, transport } = this.#node;

@@ -6,9 +6,10 @@ import type { NodeEnvironment } from "./replica.ts";
 import type { Roster } from "./roster.ts";
 
 /**
- * An {@link UpgradeHold}, which blocks an automatic upgrade of the data format, is saved in the
- * table of peers as a fake peer with this id. The row's `bootNumber` stores the blocked format
- * version. No real node can have this id, so earlier releases ignore the row.
+ * An {@link UpgradeHold} blocks automatic upgrades of the data format. The hold is saved in the
+ * data directory's table of peers, as a row for a fake peer with this id. That row's `bootNumber`
+ * field is reused to store the blocked format version. No real node can have this id, so earlier
+ * releases ignore the row.
  */
 const HOLD_FAKE_PEER_ID = "(hold)";
 
@@ -17,12 +18,13 @@ interface Dependencies extends NodeEnvironment {
 }
 
 /**
- * An upgrade hold keeps the store at its current data format version until an operator finishes the
- * upgrade (decision 45). That version is called the store's level.
+ * A store's `level` is the version of its data format. The level normally rises automatically once
+ * every member supports a newer one. An upgrade hold blocks that until an operator runs `quorate
+ * finish-upgrade`, so that nodes can still be downgraded (design decision 45).
+ *
  * The hold cannot be a log entry, because the previous release must be able to apply the whole log.
- * Instead members tell each other about the hold in their `Hello` handshakes, and each persists it.
- * A hold names the level that it blocks, and ends once the operator has raised the store to that
- * level.
+ * Instead, members announce the hold in their `Hello` handshakes, and each member saves it to disk.
+ * A hold records the level that it blocks, and ends when the store reaches that level.
  */
 export class UpgradeHold {
   readonly #node: Dependencies;
@@ -38,31 +40,35 @@ export class UpgradeHold {
 
   get isHeld(): boolean {
     const { store, config } = this.#node;
-    // A hold applies only to an upgraded cluster, never to a new cluster. Level 1 means a new
-    // store. Level 2 can mean either a new store that is waiting for an initial member to come up,
-    // or a store written by release 0.1. That release has no `auto-join` setting, so a level 2
+    // A hold must not keep a newly created cluster from reaching the newest level. A store at level
+    // 1 is always new. A store at level 2 is either new and waiting for one of the initial members
+    // to start, or was written by release 0.1. Release 0.1 has no `auto-join` setting, so a level 2
     // store is known to be new only if `auto-join` is set.
     const isNewCluster = store.level <= (config.autoJoin ? 2 : 1);
     return !isNewCluster && Math.min(this.blockedLevel, NEWEST_LEVEL) > store.level;
   }
 
   /**
-   * The level that the store will reach through automatic upgrades. A request that needs a level up
-   * to this one can wait for the upgrade. A request that needs a higher level does not wait.
+   * The level that the store will reach without an operator's action. If a client request uses a
+   * feature that the store's current level lacks, the request waits for the automatic upgrade only
+   * if this level has the feature.
    */
   get expectedLevel(): StoreLevel {
     return this.isHeld ? this.#node.store.level : this.#node.roster.commonSupportedLevel();
   }
 
-  /** The hold's row, to copy into the new data directory during recovery. */
+  /**
+   * The row in the table of peers that stores the hold, or no rows if no hold is saved. Cluster
+   * recovery copies the row into the new data directory.
+   */
   get peerTableRows(): PeerRows {
     const row = this.#node.directory.peerIdentity(HOLD_FAKE_PEER_ID);
     return row === null ? [] : [[HOLD_FAKE_PEER_ID, row]];
   }
 
   /**
-   * Persists the hold that a peer's hello or this node's own setting asks for. Call with the hello
-   * of each admitted peer.
+   * Saves a hold to disk, if a peer's `Hello` or this node's `holdUpgrades` setting asks for one.
+   * Call with the `Hello` of each peer whose handshake is accepted.
    */
   persistRequestedHold({ heldLevel = 0 }: Pick<Hello, "heldLevel"> = {}): void {
     const { store, directory } = this.#node;

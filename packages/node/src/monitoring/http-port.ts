@@ -8,8 +8,8 @@ import { sourceKey } from "../service/access/source-key.ts";
 import type { Log } from "../reports/log.ts";
 
 /**
- * The limit on open HTTP connections. The node sets aside a few file descriptors for its own use.
- * These connections use the same descriptors, so the limit is low.
+ * The limit on open HTTP connections. It is low because these connections draw on the small reserve
+ * of file descriptors that the node keeps for its own use.
  */
 export const HTTP_CONNECTIONS_MAX = 32;
 /** Covers a connection's whole lifetime: its single request and the reply. */
@@ -37,7 +37,10 @@ export interface HttpPortOptions {
 export class HttpPort implements Listener {
   host = "";
   port = 0;
-  /** Always empty: this port has no native-protocol connections. */
+  /**
+   * The `Listener` interface lists connections that use Quorate's own protocol. An HTTP port has
+   * none, so this set is always empty.
+   */
   readonly connections: Listener["connections"] = new Set();
   readonly #options: HttpPortOptions;
   readonly #servers: Http.Server[] = [];
@@ -94,6 +97,7 @@ export class HttpPort implements Listener {
       this.#sockets.delete(victim);
       victim.destroy();
     }
+    /** `sourceKey` takes a `host:port` address but ignores the port, so 1 is only a placeholder. */
     const address = formatAddress({ host: socket.remoteAddress ?? "?", port: 1 });
     this.#sockets.set(socket, { source: sourceKey(address), isBuildingReply: false });
     const deadline = this.#options.clock.after(HTTP_CONNECTION_TIMEOUT_MS, () => socket.destroy());

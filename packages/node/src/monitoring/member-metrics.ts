@@ -4,7 +4,10 @@ import type { StateMetric } from "./state-metrics.ts";
 
 type MemberState = NodeStatus & Pick<MonitoredNode, "proposals">;
 
-/** Builds the function that reads a metric with one value for each peer. */
+/**
+ * Builds the `read` function (element 2 of a `StateMetric` tuple) for a metric that has one value
+ * per peer.
+ */
 const perPeer =
   (
     read: (peer: PeerStatus, status: MemberState) => number | boolean | null,

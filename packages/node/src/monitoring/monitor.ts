@@ -24,6 +24,7 @@ export interface MonitorOptions {
   readonly clusterId: string;
   readonly name: string;
   readonly dataDirectory: string;
+  /** The process's limit on open file descriptors, if known. */
   readonly descriptorsMax: number | null;
   readonly budget: MemoryBudget;
   readonly expiringCredentials: () => readonly ExpiringCredential[];

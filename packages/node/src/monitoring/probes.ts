@@ -4,7 +4,10 @@ import type { Clock } from "../ports/clock.ts";
 import type { HttpReply } from "./http-port.ts";
 import type { MonitoredNode, NodePhase } from "./monitored-node.ts";
 
-/** How long `linearizable_read` waits. A prober's own timeout should be longer. */
+/**
+ * How long the `linearizable_read` check waits. The HTTP client that calls `/readyz` should use a
+ * longer timeout.
+ */
 export const READ_DEADLINE_MS = 2000;
 
 export const PROBE_PATH: RegExp = /^\/(?<probe>livez|readyz)(?:\/(?<check>[^/]+))?\/?$/u;
@@ -78,7 +81,8 @@ export class Probes {
 
   /**
    * Runs a linearizable read. Concurrent probes share one read, so that reads cannot pile up on a
-   * node that does not catch up. The deadline is longer if the cluster runs in slow motion.
+   * lagging node. The deadline is longer if the node has the setting `slow`, which deliberately
+   * delays Raft messages.
    */
   #checkLinearizableRead(node: MonitoredNode, isSlowMotion: boolean): Promise<Failure> {
     const waitMs = pacedMs(READ_DEADLINE_MS, isSlowMotion);

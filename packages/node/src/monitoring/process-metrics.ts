@@ -7,7 +7,10 @@ import { ADMIN_RIGHTS } from "../kv/access/rights.ts";
 import type { ExpiringCredential } from "../security/expiry.ts";
 import type { StateMetric } from "./state-metrics.ts";
 
-/** The node state that is available in every lifecycle phase. */
+/**
+ * The inputs of the process metrics. They are available even while the node is loading its data or
+ * waiting to join a cluster.
+ */
 export interface ProcessState {
   readonly clusterId: string;
   readonly name: string;
@@ -74,6 +77,7 @@ export const PROCESS_METRICS: readonly StateMetric<ProcessState>[] = [
   ["process_max_fds", "The limit on open file descriptors.", (state) => state.descriptorsMax],
 ];
 
+/** For each kind of credential, the one that expires first. */
 function earliestPerKind(expiring: readonly ExpiringCredential[]): ExpiringCredential[] {
   const latestFirst = expiring.toSorted((a, b) => b.expiresAtMs - a.expiresAtMs);
   return [...new Map(latestFirst.map((one) => [one.kind, one])).values()];
@@ -101,8 +105,8 @@ function cpuSeconds(): number {
 }
 
 /**
- * The number of open file descriptors, not counting the one that lists them. Null if there is no
- * `/proc`, or the process has run out of descriptors.
+ * The number of open file descriptors, without the one that this function opens to read
+ * `/proc/self/fd`. Null if there is no `/proc`, or the process has run out of descriptors.
  */
 function openDescriptorCount(): number | null {
   try {

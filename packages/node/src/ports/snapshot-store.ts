@@ -1,8 +1,9 @@
 import type { LogIndex, Term } from "@quorate/wire";
 
 /**
- * Identifies a snapshot's bytes. Two servers' snapshots at one index hold the same state, but their
- * bytes may differ. Equal ids mean equal bytes, so a receiver can resume from a different sender.
+ * Identifies a snapshot file. Two servers' snapshots at one log index hold the same state, but
+ * their bytes may differ. Files with the same `snapshotId` have the same bytes, so a receiver can
+ * resume a transfer from a different sender.
  */
 export interface SnapshotName {
   readonly lastIncludedIndex: LogIndex;
@@ -14,7 +15,10 @@ export interface SnapshotName {
 export interface ContentCheck {
   /** Takes the next chunk as it is read back from the disk, and keeps no reference to it. */
   write(chunk: Uint8Array): void;
-  /** `isIntact`: the content matches the snapshot's id. Returns whether the file may be used. */
+  /**
+   * Called after the last chunk. `isIntact` tells whether the bytes that were read back match
+   * `snapshotId`. Returns whether the file may be used.
+   */
   finish(isIntact: boolean): boolean;
 }
 
@@ -99,6 +103,6 @@ export interface SnapshotStore {
    * files.
    */
   receive(name: SnapshotName, totalBytes: number, onDiscarded?: OnDiscarded): SnapshotReceiver;
-  /** Opens the snapshot that the stored state starts from; null if there is none. */
+  /** Opens the current snapshot, or returns null if there is none. */
   open(): SnapshotReader | null;
 }

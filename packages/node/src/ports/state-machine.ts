@@ -6,14 +6,14 @@ export type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 /** A point-in-time view of the state, which is read in chunks while newer entries are applied. */
 export interface StateSnapshot {
   /**
-   * Returns the next chunk of about `maxBytes`, or null at the end, in bounded time. The chunk
-   * belongs to the snapshot and is valid until the next read.
+   * Returns the next chunk of about `maxBytes`, or null at the end. Each call takes bounded time.
+   * The snapshot may reuse the chunk's memory, so the chunk is valid only until the next read.
    */
   read(maxBytes: number): Uint8Array | null;
   /**
-   * Call before each read. Returns null if data is ready, or else a promise to wait for. The
-   * promise never rejects: after an error, the read throws instead. If this method is absent, data
-   * is always ready.
+   * Prepares the data for the next {@link read}, and must be called before each read. Returns null
+   * if data is ready, or else a promise to wait for. The promise never rejects: after an error, the
+   * read throws instead. If this method is absent, data is always ready.
    */
   fill?(clock: Clock): Promise<void> | null;
   /**
@@ -31,11 +31,13 @@ export interface StateRestorer {
    */
   write(chunk: Uint8Array): void;
   /**
-   * Loads the state of the user's application. Call it after the last {@link write}, and await it
-   * before {@link finish}. `content` must supply the whole snapshot again. The application's state
-   * is overwritten in place, so loading it must wait until the writes have verified the snapshot.
-   * Returns null if the snapshot has no application state. After a rejection, the state machine is
-   * unusable.
+   * Loads the part of the snapshot that holds the state of the user's application. Loading
+   * overwrites that state in place, so the snapshot is read twice. First, pass every chunk to
+   * {@link write}, which verifies the snapshot. Then pass the whole snapshot again as `content`,
+   * and await the result before calling {@link finish}.
+   *
+   * Returns null if the snapshot has no application state. If the promise rejects, the state
+   * machine is unusable.
    */
   loadApplication?(content: Chunks, clock: Clock): Promise<void> | null;
   /**
@@ -47,9 +49,9 @@ export interface StateRestorer {
 }
 
 /**
- * The replicated state machine. `apply` must be synchronous, total and deterministic (Raft §2,
- * §5.3): no clock, randomness, locale, dependence on map order, or I/O. Invalid input must produce
- * a result, never an exception. An exception terminates the process.
+ * The replicated state machine. `apply` must be synchronous, defined for every input, and
+ * deterministic (Raft §2, §5.3): no clock, randomness, locale, dependence on map order, or I/O.
+ * Invalid input must produce a result, never an exception. An exception terminates the process.
  */
 export interface StateMachine<Result> {
   /**
@@ -77,8 +79,9 @@ export interface StateMachine<Result> {
    */
   snapshot(): StateSnapshot;
   /**
-   * Bytes of memory that the state shares with the log entries applied since the last snapshot
-   * began. Compacting the log after a snapshot would not free this memory. Default: 0.
+   * The state may point into a log entry's buffer instead of copying a value. This is the total
+   * size of such values, for the entries applied since the last snapshot began. Compacting the log
+   * after a snapshot would not free this memory. Default: 0.
    */
   readonly borrowedBytes?: number;
   /**

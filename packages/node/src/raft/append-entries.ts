@@ -78,12 +78,14 @@ function storeNewEntries(state: RaftState, request: AppendEntries): void {
 }
 
 /**
- * A heartbeat is acknowledged at once, up to what is already durable, so that it never waits for
- * the disk. An append is acknowledged once its entries are durable.
- * Entries stay in memory at least until they are applied. To limit that memory, a follower that is
- * far behind in applying acknowledges fewer entries than it has, which is always safe. The leader
- * stops sending when too many entries are unacknowledged. It resumes when a later heartbeat reply
- * acknowledges them.
+ * Sends the success reply. The reply to a request with entries waits until the entries are durable.
+ * The reply to a heartbeat acknowledges only entries that are already durable, so it need not wait
+ * for them.
+ *
+ * Entries stay in memory at least until they are applied. To limit that memory, a follower with a
+ * large backlog acknowledges only the entries that it has applied. Acknowledging too few entries is
+ * always safe. The leader stops sending when too many entries are unacknowledged, and resumes when
+ * a later heartbeat reply acknowledges them.
  */
 function acknowledge(
   state: RaftState,

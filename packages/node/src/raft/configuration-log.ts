@@ -1,7 +1,10 @@
 import type { Configuration, LogEntry, LogIndex, Origin } from "@quorate/wire";
 import { assert } from "./assert.ts";
 
-/** Converts between configurations and entry data. The core knows no encoding. */
+/**
+ * Encodes configurations as log entry data, and decodes them. The codec is injected so that the
+ * Raft core does not depend on a serialization format.
+ */
 export interface ConfigurationCodec {
   encode(configuration: Configuration): Uint8Array;
   /** @throws if `data` is not a configuration, which means that the sender is faulty. */
@@ -15,11 +18,13 @@ interface IndexedConfiguration {
 }
 
 /**
- * The state of a {@link ConfigurationLog} as plain data.
+ * The state of a {@link ConfigurationLog} as plain data, for saving and reloading.
  * - `base`: the configuration at the start of the log.
  * - `logConfigurations`: the configurations in later entries.
- * - `committedOrigin`: the cluster's origin, if it is known to be committed. The origin is the
- * unique id of the cluster's history, and is stored in its configurations.
+ * - `committedOrigin`: the cluster's origin, if it is known to be committed.
+ *
+ * The origin is a unique id stored in the configurations. It distinguishes this cluster's data from
+ * that of a separately bootstrapped cluster.
  */
 export type ConfigurationsImage = readonly [
   base: IndexedConfiguration,
@@ -36,9 +41,9 @@ export class ConfigurationLog {
   #base: IndexedConfiguration;
   #logConfigurations: IndexedConfiguration[] = [];
   /**
-   * The cluster's origin, once the log alone proves it committed. Suppose that configuration A
-   * contains the origin, and B is appended after it. A leader appends B only after A is committed,
-   * so the origin is committed, even if B is later truncated.
+   * The cluster's origin. Set when a configuration that contains the origin is followed by another
+   * configuration. A leader appends a configuration only after the previous one is committed. So
+   * the origin is committed, even if the later configuration is truncated.
    */
   #committedOrigin: Origin | null = null;
 

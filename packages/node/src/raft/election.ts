@@ -13,13 +13,15 @@ import {
 import { hasRecentLeader } from "./request-vote.ts";
 
 /**
- * How many elections use short timeouts after the leader's process exits, so that a new leader is
- * chosen quickly. `state.hurriedElections` counts down from this number. At 0, the usual timeouts
- * apply again.
+ * When the leader's process exits, this many election attempts use short timeouts, so that a new
+ * leader is chosen quickly. `state.hurriedElections` is the number of such attempts left.
  */
 const SHORT_TIMEOUT_ELECTIONS = 3;
 
-/** With fast disks, a candidate has its replies within this time. */
+/**
+ * How many ticks a candidate waits for replies to RequestVote when the disks are fast. This is the
+ * baseline for judging how slow a reply was.
+ */
 const FAST_REPLY_TICKS = 2;
 
 /** One tick of a non-leader: it campaigns when the election timer expires. */
@@ -33,8 +35,9 @@ export function tickElection(state: RaftState): void {
 export type ExpiryResult = "expired" | "isLeader" | "mayNotCampaign" | "leaseMayRun";
 
 /**
- * Ends the election timeout early. It refuses while the leader may still hold a lease for serving
- * reads. That lease is the only thing whose safety depends on timing (Raft §5.6).
+ * Makes the election timer expire now. If the leader's read lease may still be valid, does nothing
+ * and returns `leaseMayRun`. In all other cases an early election is safe, because only lease reads
+ * rely on timing for safety (Raft §5.6).
  */
 export function expireTimer(state: RaftState): ExpiryResult {
   if (state.role === "leader") return "isLeader";
@@ -130,8 +133,10 @@ function startElection(state: RaftState, reason: Transition): void {
 }
 
 /**
- * Counts a vote. A refusal may also make the candidate retry sooner. Version 1 of the core had no
- * early retry, so a replay of its traces (`state.revision` is 1) skips that step.
+ * Counts a vote. A refusal may also make the candidate retry sooner.
+ *
+ * `state.revision` is the version of the Raft core's behaviour, not a store revision. It is 1 when
+ * replaying a trace recorded by version 1, which had no early retry.
  */
 export function handleRequestVoteReply(
   state: RaftState,
@@ -201,9 +206,9 @@ export function expediteElection(state: RaftState, peer: NodeId): void {
 }
 
 /**
- * The first voter in the fixed order starts at once, because it has no rival yet, and every write
- * is waiting for a new leader. The others may refuse because they have not noticed the failure yet,
- * so it retries at the next tick.
+ * Starts PreVote at once, for the voter that {@link expediteElection} puts first. No other voter is
+ * campaigning yet, and every write is waiting for a new leader. The other voters may refuse because
+ * they have not noticed the leader's exit yet, so this voter retries at the next tick.
  */
 function startImmediatePreVote(state: RaftState): void {
   startPreVote(state, "firstInOrder");

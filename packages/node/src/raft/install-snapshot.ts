@@ -15,9 +15,10 @@ import { becomeFollower, recordLeaderContact, isPlausibleLeader } from "./raft-s
 export const TRAILING_ENTRIES_MAX_BYTES: number = 16 * 1024 * 1024;
 
 /**
- * Receiver side of InstallSnapshot (Raft Figure 13). Chunks are passed to the driver, which stores
- * them and reports how many bytes it has stored. A follower that already has the last included
- * entry keeps its log and needs no chunks: by Log Matching it has all earlier entries too.
+ * Receiver side of InstallSnapshot (Raft Figure 13). Chunks are passed to `RaftDriver`, which
+ * performs the I/O: it stores them and reports how many bytes it has stored. A follower that
+ * already has the last included entry keeps its log and needs no chunks: by Log Matching it has all
+ * earlier entries too.
  */
 export function handleInstallSnapshot(
   state: RaftState,
@@ -45,7 +46,7 @@ function isWellFormed(message: InstallSnapshot): boolean {
   );
 }
 
-/** The bytes before `nextOffset` are stored: asks the leader for the next chunk. */
+/** Asks the leader for the next chunk. Call this once the bytes before `nextOffset` are stored. */
 export function acknowledgeChunk(
   state: RaftState,
   { from, message, nextOffset }: { from: NodeId; message: InstallSnapshot; nextOffset: number },
@@ -161,8 +162,10 @@ export function handleInstallSnapshotReply(
     progress.snapshotInstalled(reply.lastIncludedIndex);
     // The follower's log now matches up to the snapshot's index, so go straight to replicating.
     // Probing would send the next entries twice: in the probe, and after the next heartbeat's
-    // reply. `state.revision` is the version of this Raft core's behaviour. Version 1 still probes,
-    // so that its traces can be replayed.
+    // reply.
+    //
+    // `state.revision` is the version of this Raft implementation, not a store revision. Version 1
+    // probed here, and must still do so when a trace that it recorded is replayed.
     if (wasAwaitingSnapshot && state.revision > 1) progress.state = "replicate";
     advanceCommitIndex(state);
   } else if (progress.state === "snapshot") {

@@ -6,8 +6,9 @@ import type { PeerView, RaftCore, RaftView } from "./raft-core.ts";
 const CHECKED_TAIL_ENTRIES = 16;
 
 /**
- * Checks the invariants that hold between any two steps, and throws an InvariantError otherwise.
- * Pass `view` if the core's current view is at hand.
+ * Checks the invariants that must hold after the core has handled any input, and throws an
+ * InvariantError if one is broken. `view` is a read-only copy of the core's state. A caller that
+ * already has a current copy can pass it in.
  */
 export function checkState(core: RaftCore, view: RaftView = core.view()): void {
   checkIndexAndTermOrder(view);
@@ -18,9 +19,11 @@ export function checkState(core: RaftCore, view: RaftView = core.view()): void {
 }
 
 /**
- * Checks the invariants that relate an earlier and a later state of one process.
- * One of them is that `voteFloor` can be set only at startup. A server that finds its log damaged
- * uses that field to record where the log used to end.
+ * Checks the invariants that relate an earlier and a later state of the same server process.
+ *
+ * One invariant is that `voteFloor` can be set only at startup. If corruption has truncated a
+ * server's log, `voteFloor` records where the log used to end. The server then votes only for
+ * candidates whose logs reach that point.
  */
 export function checkTransition(before: RaftView, after: RaftView): void {
   assert(after.currentTerm >= before.currentTerm, "currentTerm decreased (Raft §5.1)");
@@ -59,8 +62,8 @@ function checkSameTerm(before: RaftView, after: RaftView): void {
 /**
  * Checks that committed membership is never undone:
  * - The configuration is not rolled back.
- * - Removed servers stay in `retired`.
- * - `origin`, the unique id of the cluster's history, does not change.
+ * - The ids of removed servers stay in the `retired` list.
+ * - `origin`, the unique id that the cluster committed after its bootstrap, does not change.
  */
 function checkMembersTransition(before: RaftView, after: RaftView): void {
   const keepsOrigin = before.origin === null || before.origin.id === after.origin?.id;

@@ -46,14 +46,14 @@ export function tickLeader(state: RaftState, leader: LeaderState): void {
 }
 
 /**
- * Whether this server stays leader although it has lost contact with a majority. It then tells its
- * clients that there is no leader. This state needs all of the following; otherwise the leader
- * steps down:
+ * Whether this server stays leader although it has lost contact with a majority. Such a leader
+ * tells its clients that there is no leader. A leader without a majority steps down, unless all of
+ * the following hold:
  * - `plainElections` is set, which turns off CheckQuorum to match the Raft paper.
  * - Lease reads are off. With lease reads, followers that still hear this leader would refuse to
  * vote for another server.
- * - `revision`, the version of the core's behavior, is at least 3. It is lower only when a trace
- * from an old release is replayed.
+ * - `revision` is at least 3. This is the version number of the core's behavior, not a store
+ * revision. It is lower only when inputs recorded by an old release are replayed.
  */
 export function isLeaderWithoutQuorum(state: RaftState): boolean {
   const { leader, config, revision } = state;
@@ -76,9 +76,9 @@ function areHeartbeatsPaused(
 }
 
 /**
- * Whether the follower needs a heartbeat on the next tick, ahead of the regular interval. That is
- * so if it has not yet been sent the latest commit index, or the heartbeat round that pending reads
- * wait for.
+ * Whether the follower needs a heartbeat on the next tick, ahead of the regular interval. It needs
+ * one in two cases: it has not been sent the latest commit index, or pending reads wait for a
+ * heartbeat round that it has not been sent.
  */
 export function needsEarlyHeartbeat(
   state: RaftState,
@@ -199,8 +199,8 @@ function matchIndexOf(state: RaftState, leader: LeaderState, id: NodeId): LogInd
 }
 
 /**
- * Whether a quorum replied within an election timeout. If not, another server may lead (Diss.
- * §6.2).
+ * Whether a quorum replied within an election timeout. If not, another server may have become
+ * leader (Raft dissertation §6.2).
  */
 function isQuorumActive(state: RaftState, leader: LeaderState): boolean {
   const { configuration, config, nodeId } = state;

@@ -10,8 +10,9 @@ export type TransferResult =
   | { readonly kind: "refused"; readonly reason: string };
 
 /**
- * Stops accepting proposals, brings `target` up to date and asks it to campaign (Diss. §3.10). The
- * transfer is aborted after one election timeout, and on any change of role.
+ * Stops accepting proposals, brings `target` up to date and asks it to campaign (Raft dissertation
+ * §3.10). If `target` is null, the leader picks one. The transfer is aborted after one election
+ * timeout, and on any change of role.
  */
 export function startTransfer(state: RaftState, target: NodeId | null): TransferResult {
   const { leader } = state;
@@ -27,7 +28,8 @@ export function startTransfer(state: RaftState, target: NodeId | null): Transfer
   if (chosen === state.nodeId) {
     return { kind: "refused", reason: `${chosen} is already the leader` };
   }
-  // Outgoing voters are excluded: they would have to transfer leadership again at once.
+  // Refuse a voter that a joint configuration is removing, too. That voter would have to transfer
+  // leadership again at once.
   if (!state.configuration.voters.includes(chosen)) {
     return { kind: "refused", reason: `${chosen} is not a voter of this cluster` };
   }
@@ -36,7 +38,10 @@ export function startTransfer(state: RaftState, target: NodeId | null): Transfer
   return { kind: "started", target: chosen };
 }
 
-/** Asks the target to campaign as soon as it has the whole log. */
+/**
+ * Asks the target to campaign as soon as it has the whole log. Also disables lease reads, because
+ * the target may be elected before this leader's lease expires.
+ */
 export function continueTransfer(state: RaftState, leader: LeaderState): void {
   const { transfer } = leader;
   if (transfer === null || transfer.timeoutNowSent) return;
@@ -48,8 +53,8 @@ export function continueTransfer(state: RaftState, leader: LeaderState): void {
 }
 
 /**
- * A leader that has been removed asks the voter with the longest log to take over, so that the
- * cluster need not wait for an election timeout (Diss. §4.2.2).
+ * A leader that has been removed from the cluster asks another voter to take over, so that the
+ * cluster need not wait for an election timeout (Raft dissertation §4.2.2).
  */
 export function handOverOnRetirement(state: RaftState, leader: LeaderState): void {
   const { currentTerm: term, nodeId: leaderId } = state;

@@ -6,28 +6,35 @@ import type { LeaderState, RaftState } from "./raft-state.ts";
 import { becomeFollower } from "./raft-state.ts";
 
 /**
- * A staging learner is one that awaits automatic promotion. The leader cancels that promotion after
- * this many catch-up rounds (Diss. §4.2.1).
+ * A "staging" learner is promoted to voter automatically once it has caught up. The leader cancels
+ * the promotion if the learner is still behind after this many rounds of replication (Raft
+ * dissertation §4.2.1).
  */
 const CATCH_UP_ROUNDS_MAX = 10;
 
 /**
- * A staging learner's promotion is cancelled if it does not reply for this many election timeouts.
- * Its address may be wrong.
+ * The leader also cancels the promotion if the learner does not reply for this many election
+ * timeouts, for example because its address is wrong.
  */
 const SILENT_ELECTION_TIMEOUTS_MAX = 20;
 
-/** The desired members. The rest of a {@link Configuration} follows from the current one. */
+/**
+ * The desired members. The other fields of the new {@link Configuration} are derived from the
+ * current configuration.
+ */
 export interface ConfigurationTarget {
   readonly voters: readonly NodeId[];
   readonly learners: readonly NodeId[];
   readonly staging: readonly NodeId[];
   readonly addresses: readonly MemberAddress[];
   /**
-   * The automatically joined members whose membership is confirmed as permanent. A node that starts
-   * with an empty data directory can rejoin as a new member, in place of the member that it was
-   * before. But its old data may still exist, on a volume that failed to mount. So the new member
-   * is provisional until it is listed here. Default: as in the current configuration.
+   * The replacement members that are confirmed as permanent. Defaults to the list in the current
+   * configuration.
+   *
+   * When a node starts with an empty data directory, it can automatically rejoin under a new member
+   * id, which replaces its old id. But the directory may be empty only because a volume failed to
+   * mount, and the old data may come back. So the replacement is provisional until it is listed
+   * here.
    */
   readonly confirmed?: readonly NodeId[];
 }
@@ -59,7 +66,10 @@ export type ChangeResult =
   | ChangeRefusal;
 
 export interface ChangeOptions {
-  /** Index of the configuration that the change expects; null for any. */
+  /**
+   * The change is refused unless the current configuration has this log index. Null skips the
+   * check.
+   */
   readonly expectedIndex: LogIndex | null;
   /** Start even if too few of the new voters are reachable. */
   readonly force: boolean;
@@ -93,11 +103,14 @@ export function changeMembers(
 }
 
 /**
- * Permanently sets the cluster's origin, a unique id that tells its history apart from any other
- * cluster's. The origin is stored in a new configuration entry that leaves the members unchanged.
- * Every member must run a release that supports origins. In `origin.founders`, the caller lists the
- * members that do, each with the id of its data directory. The call is refused unless these are
- * exactly the current members (docs/internals/decisions/0009-a-lineage-has-an-origin.md).
+ * Gives the cluster an origin, if it has none yet. An origin is a permanent, unique id that
+ * distinguishes this cluster's log from the log of any other cluster. It is stored in a new
+ * configuration entry that leaves the members unchanged.
+ *
+ * Older releases do not support origins. So the caller lists in `origin.founders` each member that
+ * is known to support them, with the id of that member's data directory. The call is refused unless
+ * the list has exactly the current members
+ * (docs/internals/decisions/0009-a-lineage-has-an-origin.md).
  */
 export function mintOrigin(state: RaftState, origin: Origin): ChangeResult {
   const { leader, configuration } = state;
@@ -203,7 +216,10 @@ function checkTarget(current: Configuration, target: ConfigurationTarget): Chang
   return reason === undefined ? null : { kind: "refused", code: "invalid", reason };
 }
 
-/** The new voters must be able to form a quorum. Voters that are silent now count as failed. */
+/**
+ * Checks that enough of the new voters are reachable to form a quorum. A voter that has not replied
+ * within the last election timeout counts as unreachable.
+ */
 function checkTargetQuorum(
   state: RaftState,
   leader: LeaderState,
@@ -221,7 +237,7 @@ function checkTargetQuorum(
   if (liveCount >= needed) return null;
   const awaitingFirstReply = silentVoters.filter(isRecentlyActive);
   if (liveCount + awaitingFirstReply.length >= needed) {
-    // A leader this new cannot know yet which voters have failed.
+    // This leader was only just elected, so it cannot know yet whether these voters have failed.
     const reason = `${awaitingFirstReply.join(", ")} has not replied to this leader yet`;
     return { kind: "refused", code: "notReady", reason };
   }
@@ -240,7 +256,10 @@ function nonJointConfiguration(current: Configuration, target: ConfigurationTarg
   return nextConfiguration(current, target, []);
 }
 
-/** Builds the next configuration. Members that it drops are retired, including learners. */
+/**
+ * Builds the next configuration. The ids of removed voters and learners are added to `retired`, so
+ * that they are never reused.
+ */
 function nextConfiguration(
   current: Configuration,
   target: ConfigurationTarget,

@@ -8,7 +8,10 @@ import type {
   SnapshotPoint,
 } from "./output.ts";
 
-/** Collects the Raft core's output until the driver, which performs the I/O, takes it. */
+/**
+ * Collects the Raft core's output until the driver, which performs the I/O, takes it. The core
+ * submits its disk writes to the driver in batches, and each batch has a sequence number.
+ */
 export class Outbox {
   messages: Envelope[] = [];
   readStates: ReadState[] = [];
@@ -77,14 +80,14 @@ export class Outbox {
     );
   }
 
-  /** Adds a message that waits for a batch. */
+  /** Adds a message that must not be sent until its write batch is durable. */
   defer(envelope: DeferredEnvelope): void {
     addWaiting(this.deferred, envelope);
   }
 }
 
 /**
- * Appends the message `later` to `waiting`, a list of messages deferred until a disk write. Removes
+ * Appends `later` to a list of messages that are deferred until a disk write is durable. Removes
  * any earlier message that the new one supersedes. Otherwise the list would grow with every
  * heartbeat while the disk is stalled, which can last hours.
  */

@@ -38,10 +38,10 @@ export interface RecoveredState {
    */
   readonly entries: readonly LogEntry[];
   /**
-   * If corruption has truncated the log, the id of what used to be its last entry; otherwise null.
-   * This server may have acknowledged the entries that it lost. So until its log has caught up with
-   * this floor, it does not campaign, and votes only for candidates whose logs are at least as up
-   * to date as the floor. This keeps the election restriction of Raft §5.4.1.
+   * If corruption has truncated the log, the id of the last entry from before the truncation;
+   * otherwise null. This node may have acknowledged the entries that it lost. So until its log has
+   * caught up with that entry, the node does not campaign, and votes only for candidates whose logs
+   * are at least as up to date as that entry. This keeps the election restriction of Raft §5.4.1.
    */
   readonly voteFloor: EntryId | null;
 }
@@ -59,7 +59,10 @@ export interface SnapshotPoint {
 export interface SnapshotSwitch {
   /** The snapshot to switch to. Its file is complete and durable. */
   readonly point: SnapshotPoint;
-  /** Entries up to here are deleted. Later ones are kept for slow followers. */
+  /**
+   * The last entry to delete, just before the log's new first entry. Later entries are kept for
+   * slow followers.
+   */
   readonly beforeFirst: EntryId;
   /** False if the log conflicts with the snapshot or ends before it, and is discarded entirely. */
   readonly keepsLog: boolean;
@@ -79,19 +82,22 @@ export interface PersistBatch {
   /** Absent: no snapshot was taken or received. */
   readonly snapshot?: SnapshotSwitch;
   /**
-   * Set when the log has caught up with {@link RecoveredState.voteFloor}, to delete the stored
-   * floor.
+   * Tells storage to delete {@link RecoveredState.voteFloor}. Set once the log has caught up with
+   * the entries that it lost to corruption.
    */
   readonly clearsVoteFloor?: true;
 }
 
-/** A snapshot chunk that the driver must store and then acknowledge to the core. */
+/**
+ * A received snapshot chunk. The driver, which performs the Raft core's I/O, must store the chunk
+ * and then notify the core.
+ */
 export interface SnapshotChunk {
   readonly from: NodeId;
   readonly message: InstallSnapshot;
 }
 
-/** How far a follower has stored the snapshot that is sent to it. */
+/** A follower's acknowledgement of how many bytes of a snapshot it has stored. */
 export interface SnapshotAck {
   readonly from: NodeId;
   readonly snapshotId: string;
@@ -115,7 +121,10 @@ export interface DeferredEnvelope extends Envelope {
   readonly afterSequence: number;
 }
 
-/** A read that may be answered once the state machine has applied `readIndex` (Diss. §6.4). */
+/**
+ * A read that may be answered once the state machine has applied `readIndex` (Raft dissertation
+ * §6.4).
+ */
 export interface ReadState {
   readonly requestId: RequestId;
   readonly readIndex: LogIndex;
@@ -123,7 +132,7 @@ export interface ReadState {
 
 /** Everything that the driver must do after a step of the core. README.md has the rules. */
 export interface Output {
-  /** May be sent at once, before anything in this output is persisted (Diss. §10.2.1). */
+  /** May be sent at once, before anything in this output is persisted (Raft dissertation §10.2.1). */
   readonly messages: readonly Envelope[];
   readonly messagesAfterPersist: readonly DeferredEnvelope[];
   /** Make this durable, then call `persisted(sequence)`. */

@@ -21,18 +21,21 @@ interface InFlightBatch {
 export interface PersistenceImage {
   readonly durableIndex: LogIndex;
   readonly durable: HardState;
-  /** The newest hard state that was submitted to the driver for writing. */
+  /** The newest hard state that was handed to the driver for writing. */
   readonly handedHardState: HardState;
-  /** The first entry that has not been submitted to the driver for writing. */
+  /** The index of the first entry that has not yet been handed to the driver for writing. */
   readonly firstUnhandedIndex: LogIndex;
   readonly inFlight: InFlightBatch | null;
   readonly inFlightTicks: number;
   /** Ticks for which a newer commit index has been waiting to be written. */
   readonly commitPointLagTicks: number;
   readonly nextSequence: number;
-  /** The snapshot that the next batch will make the current one, if any. */
+  /** The new snapshot, if any. Writing the next batch makes it the current snapshot on disk. */
   readonly snapshot: SnapshotSwitch | null;
-  /** See {@link Persistence.clearVoteFloor}. */
+  /**
+   * Whether the next batch lifts the voting restriction that was set after log corruption. See
+   * {@link Persistence.clearVoteFloor}.
+   */
   readonly clearsVoteFloor: boolean;
 }
 
@@ -64,7 +67,10 @@ export class Persistence {
     this.#firstUnsubmittedIndex = lastIndex + 1;
   }
 
-  /** The sequence of the newest batch that was submitted to the driver; 0 before the first. */
+  /**
+   * The sequence number of the newest batch that was submitted to the driver, or 0 if there is
+   * none.
+   */
   get lastSubmittedSequence(): number {
     return this.#nextSequence - 1;
   }
@@ -89,8 +95,8 @@ export class Persistence {
   }
 
   /**
-   * Makes the next batch switch to `snapshot`. This replaces any earlier switch that was not
-   * submitted to the driver yet.
+   * Makes the next batch record `snapshot` as the current snapshot on disk. If an earlier snapshot
+   * is still queued, `snapshot` replaces it.
    */
   queueSnapshotSwitch(snapshot: SnapshotSwitch): void {
     const dropsLog = !snapshot.keepsLog || this.#pendingSnapshotSwitch?.keepsLog === false;
@@ -107,9 +113,9 @@ export class Persistence {
   }
 
   /**
-   * Makes the next batch remove the vote floor. The vote floor records where the log ended before
-   * corruption truncated it. While it is set, this server votes only for candidates whose logs
-   * reach that point.
+   * If corruption truncates the log, this server records where the log used to end. That position
+   * is the vote floor: the server votes only for candidates whose logs reach it. This method makes
+   * the next batch remove the vote floor from the disk.
    */
   clearVoteFloor(): void {
     this.#clearsVoteFloor = true;

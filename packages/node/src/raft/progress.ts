@@ -7,8 +7,8 @@ interface InFlightMessage {
 }
 
 /**
- * Tracks a learner that must catch up before it becomes a voter. Each round replicates the entries
- * that the leader had when the round began (Diss. §4.2.1).
+ * Tracks a learner that must catch up before it becomes a voter. Each catch-up round replicates the
+ * entries that the leader had when the round began (Ongaro's Raft dissertation, "Diss.", §4.2.1).
  */
 interface CatchUp {
   /** The round ends when the follower has this entry. */
@@ -44,8 +44,8 @@ export class Progress {
   nextIndex: LogIndex;
   state: "probe" | "replicate" | "snapshot" = "probe";
   /**
-   * In `probe`: entries are in flight. No more are sent until a reply arrives. A reply to a
-   * heartbeat counts too.
+   * In the `probe` state: whether an AppendEntries with entries is in flight. No more entries are
+   * sent until the follower replies to that message or to a heartbeat.
    */
   probeSent = false;
   /** Ticks since the follower last replied, or since replication to it began. */
@@ -54,14 +54,15 @@ export class Progress {
   hasAnswered = false;
   /**
    * Non-null while the leader suspects that the follower has lost its log, because the follower
-   * rejected entries that it had acknowledged. That rejection may just be a delayed reply, so the
-   * leader starts a new heartbeat round and stores its number here. A rejection in that round or a
-   * later one proves the loss.
+   * rejected entries that it had acknowledged. That rejection may just be a delayed reply. To find
+   * out, the leader starts a new heartbeat round (see {@link ackedRound}) and stores the round's
+   * number here. A rejection in that round or a later one proves the loss.
    */
   doubtedFromRound: number | null = null;
   /**
-   * The highest heartbeat round that the follower has acknowledged. Rounds confirm leadership for
-   * reads (Diss. §6.4).
+   * The highest heartbeat round that the follower has acknowledged. The leader numbers its rounds
+   * of heartbeats, and replies echo the number. A round that a quorum acknowledges confirms
+   * leadership for reads (Diss. §6.4).
    */
   ackedRound = 0;
   /**

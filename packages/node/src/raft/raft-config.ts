@@ -1,7 +1,10 @@
 import type { NodeId } from "@quorate/wire";
 import { assert } from "./assert.ts";
 
-/** The settings of one node's core. All members of a cluster should use the same tick counts. */
+/**
+ * The settings of one node's Raft core, which is the consensus algorithm without any I/O. All
+ * members of a cluster should use the same tick counts.
+ */
 export interface RaftConfig {
   readonly nodeId: NodeId;
   /** Ticks between a leader's heartbeats. */
@@ -40,11 +43,14 @@ export interface RaftConfig {
    * voter. This is equally safe, but a voter that was cut off causes an election when it returns.
    */
   readonly plainElections?: boolean;
-  /** Maximum bytes of committed entries in one output of the core. A single entry may exceed it. */
+  /**
+   * Maximum bytes of committed entries that the core hands over to be applied in one batch. A
+   * single entry may exceed it.
+   */
   readonly applyMaxBytes: number;
 }
 
-/** Defaults for all but the node's name, for ticks of 10 ms. */
+/** Defaults for every setting except `nodeId`. They assume that a tick is 10 ms. */
 export const RAFT_DEFAULTS: Omit<RaftConfig, "nodeId"> = {
   heartbeatTicks: 5,
   electionTicks: 30,

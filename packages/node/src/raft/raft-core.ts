@@ -81,8 +81,8 @@ export interface PeerView {
   /** Whether `silentTicks` is less than an election timeout. */
   readonly recentlyActive: boolean;
   /**
-   * For a learner that is to become a voter: how many catch-up rounds it has had so far (Diss.
-   * §4.2.1).
+   * For a learner that is to become a voter: how many catch-up rounds it has had so far (Raft
+   * dissertation, cited below as "Diss.", §4.2.1).
    */
   readonly catchUpRounds: number;
   /**
@@ -99,7 +99,7 @@ export interface RaftView {
   readonly votedFor: NodeId | null;
   readonly leaderId: NodeId | null;
   readonly commitIndex: LogIndex;
-  /** The highest index that was handed to the driver for applying. */
+  /** The highest index that {@link RaftCore.takeOutput} has returned for applying. */
   readonly lastApplied: LogIndex;
   readonly firstLogIndex: LogIndex;
   readonly lastLogIndex: LogIndex;
@@ -109,8 +109,8 @@ export interface RaftView {
   /** Index of the configuration's entry. */
   readonly configurationIndex: LogIndex;
   /**
-   * The record that uniquely identifies this cluster's history. Null until it is known to be
-   * committed.
+   * A record with a unique id, which distinguishes this cluster from any that was bootstrapped
+   * separately. Null until the record is known to be committed.
    */
   readonly origin: Origin | null;
   /** Last index of the newest snapshot; 0: there is none. */
@@ -123,12 +123,12 @@ export interface RaftView {
    */
   readonly voteFloor: EntryId | null;
   /**
-   * The leader's newest heartbeat round. `confirmedRound` is the newest that a quorum has
-   * acknowledged. Both are 0 on other servers.
+   * The leader numbers its heartbeat broadcasts. `round` is the latest number, and `confirmedRound`
+   * is the latest that a quorum has acknowledged. Both are 0 unless this server is the leader.
    */
   readonly round: number;
   readonly confirmedRound: number;
-  /** Votes or pre-votes so far; null where there is no campaign. */
+  /** The votes or pre-votes granted so far. Null unless this server is a candidate or pre-candidate. */
   readonly votesGranted: number | null;
   readonly electionTicksLeft: number;
   readonly electionTimeoutTicks: number;
@@ -154,15 +154,16 @@ export type LiveView = Pick<
 >;
 
 /**
- * One server's consensus state machine, without clock, disk or network. Inputs are method calls,
- * and all effects are data in {@link Output}. The same inputs and random numbers give the same
- * outputs. README.md lists the driver's duties. After an InvariantError the object must not be used
- * again.
+ * One server's Raft state machine, without clock, disk or network. Its caller, the driver, does all
+ * I/O; README.md lists the driver's duties. Inputs are method calls, and all effects are returned
+ * as data in {@link Output}. The same inputs and random numbers give the same outputs, so a
+ * recording of the inputs (a trace) can be replayed. After an InvariantError the object must not be
+ * used again.
  */
 export class RaftCore implements LiveView {
   readonly #state: RaftState;
 
-  /** Starts as a follower with what the disk held (Raft §5.2). */
+  /** Starts as a follower, with the state recovered from disk (Raft §5.2). */
   constructor(
     config: RaftConfig,
     recovered: RecoveredState,
@@ -173,7 +174,7 @@ export class RaftCore implements LiveView {
     this.#state = new RaftState(config, recovered, random, codec);
   }
 
-  /** A fixed span of time has passed; the driver decides how long it is. */
+  /** Advances the logical clock by one tick. The driver decides how long a tick lasts. */
   tick(): void {
     const state = this.#state;
     state.persistence.tick(state.commitIndex);
@@ -229,14 +230,17 @@ export class RaftCore implements LiveView {
     return { kind: "accepted", index: entry.index, term: entry.term };
   }
 
-  /** Starts a membership change (Raft §6), which any leader will complete. */
+  /**
+   * Starts a membership change (Raft §6). If leadership changes midway, a new leader that has the
+   * change in its log completes it.
+   */
   changeMembers(target: ConfigurationTarget, options: ChangeOptions): ChangeResult {
     return changeMembers(this.#state, target, options);
   }
 
   /**
-   * Proposes the origin record, which uniquely identifies this cluster's history. It can be set
-   * only once, and every member must run a release that supports it.
+   * Proposes `origin`, the record that gives this cluster its unique id. The origin can be set only
+   * once, and every member must run a release that supports it.
    */
   mintOrigin(origin: Origin): ChangeResult {
     return mintOrigin(this.#state, origin);
@@ -277,15 +281,16 @@ export class RaftCore implements LiveView {
   }
 
   /**
-   * The snapshot that ends with `chunk` is complete and durable. Returns whether it is installed.
+   * Reports that a snapshot from the leader is complete and durable. The argument is its last
+   * chunk. Returns whether the snapshot was installed.
    */
   snapshotReceived({ from, message }: SnapshotChunk): boolean {
     return installSnapshot(this.#state, from, message);
   }
 
   /**
-   * Stops or resumes handing out committed entries, for when the state machine is busy. An output
-   * with `installed` set gives the driver a snapshot to load. The driver must then call
+   * Pauses or resumes the output of committed entries, for when the state machine is busy. If
+   * `Output.installed` is set, the driver has a snapshot to load, and must call
    * `pauseApplying(true)` before it takes the next output.
    */
   pauseApplying(isPaused: boolean): void {
@@ -329,7 +334,7 @@ export class RaftCore implements LiveView {
     return expireTimer(this.#state);
   }
 
-  /** This server's data is out of date: it steps down, and never campaigns again. */
+  /** Steps down and never campaigns again. Call when this server's data can no longer be trusted. */
   withdraw(): void {
     withdraw(this.#state);
   }
@@ -342,7 +347,7 @@ export class RaftCore implements LiveView {
     advanceCommitIndex(state);
   }
 
-  /** Whether {@link takeOutput} would give something to do. */
+  /** Whether {@link takeOutput} would return any work for the driver. */
   hasOutput(): boolean {
     const state = this.#state;
     this.#buildLeaderMessages();
@@ -353,7 +358,10 @@ export class RaftCore implements LiveView {
     );
   }
 
-  /** Everything that is to be done now. Each effect is handed out once. */
+  /**
+   * Returns the driver's pending work, such as messages to send and entries to persist or apply.
+   * Each item is returned only once.
+   */
   takeOutput(): Output {
     const state = this.#state;
     this.#buildLeaderMessages();
@@ -496,7 +504,7 @@ export class RaftCore implements LiveView {
     return this.#state.log.termAt(index);
   }
 
-  /** The newest `maxEntries` entries as runs of equal terms, oldest first. */
+  /** The terms of the newest `maxEntries` entries, run-length encoded, oldest first. */
   termRuns(maxEntries: number): TermRun[] {
     return this.#state.log.termRuns(maxEntries);
   }

@@ -33,7 +33,7 @@ export class RaftLog {
     this.replaceFrom(entries);
   }
 
-  /** The last entry that was compacted: index and term 0 in a log that has all its entries. */
+  /** The index and term of the last compacted entry. Both are 0 if nothing has been compacted. */
   get beforeFirst(): EntryId {
     return this.#beforeFirst;
   }
@@ -173,7 +173,7 @@ export class RaftLog {
     return this.termAt(index) === term ? index : null;
   }
 
-  /** The newest `maxEntries` entries as runs of equal terms, oldest first. */
+  /** The terms of the newest `maxEntries` entries, run-length encoded, oldest first. */
   termRuns(maxEntries: number): TermRun[] {
     const runs: { term: Term; count: number }[] = [];
     const fromIndex = Math.max(this.firstIndex, this.lastIndex - maxEntries + 1);

@@ -22,14 +22,17 @@ import { isAsUpToDate, RaftLog } from "./raft-log.ts";
 import type { RaftConfig } from "./raft-config.ts";
 import type { Random } from "./random.ts";
 
-/** A read that a leader has accepted (Diss. §6.4). */
+/** A read that a leader has accepted (Raft dissertation §6.4). */
 export interface PendingRead {
   readonly requestId: RequestId;
   /** The follower that forwarded the read, or null if it was requested at the leader itself. */
   readonly from: NodeId | null;
 }
 
-/** Reads for which one round of heartbeats confirms the leadership. */
+/**
+ * A batch of reads that wait for the same round of heartbeats to confirm that this server is still
+ * the leader.
+ */
 export interface ReadRound {
   readonly round: number;
   readonly readIndex: LogIndex;
@@ -67,9 +70,8 @@ export interface LeaderState {
   /** Whether this leader has already tried to transfer leadership because its disk stalled. */
   triedToYield: boolean;
   /**
-   * A rate limit on announcing a new commit index to followers immediately: the number of such
-   * announcements still allowed. At 0, or if absent, followers learn the commit index at the next
-   * tick.
+   * How many more times the leader may send a new commit index to followers immediately. This is a
+   * rate limit. If the field is 0 or absent, followers learn the commit index at the next tick.
    */
   announcementsLeft?: number;
 }
@@ -80,8 +82,8 @@ export interface ForwardedRead {
 }
 
 /**
- * All state of one server, grouped as in Raft Figure 2. The functions of this folder change it;
- * nothing outside the folder does.
+ * All state of one server, grouped as in Raft Figure 2. Only code in the `raft` folder changes this
+ * state.
  */
 export class RaftState {
   readonly config: RaftConfig;
@@ -91,8 +93,8 @@ export class RaftState {
   observer: Observer | null = null;
   /**
    * The version of the Raft core's behavior, unrelated to store revisions. It is always 3 in a
-   * running node. Lower values are used to replay a trace from an older release: 1 for release 0.3
-   * or earlier, and 2 for release 0.4.
+   * running node. Lower values are used to replay inputs that an older release recorded: 1 for
+   * release 0.3 or earlier, and 2 for release 0.4.
    */
   readonly revision: 1 | 2 | 3 = 3;
 
@@ -115,7 +117,10 @@ export class RaftState {
   lastApplied: LogIndex;
   /** True while the state machine loads a snapshot. */
   applyingIsPaused = false;
-  /** This server's data is known to be out of date, so it never campaigns again. */
+  /**
+   * Whether this server has withdrawn from elections for good, because its data is known to be out
+   * of date.
+   */
   isWithdrawn = false;
   role: Role = "follower";
   /** The leader of `currentTerm`; null if it is not known. */
@@ -139,7 +144,7 @@ export class RaftState {
   votes: Map<NodeId, boolean> = new Map();
   /**
    * Whether the leader requested this election, to transfer leadership. Voters may then vote even
-   * though they have recently heard from that leader (Diss. §3.10).
+   * though they have recently heard from that leader (Raft dissertation §3.10).
    */
   campaignIsTransfer = false;
 
@@ -195,16 +200,16 @@ export class RaftState {
     return this.configurations.current;
   }
 
-  /** Whether one batch has been in flight to the disk for at least an election timeout. */
+  /** Whether a disk write has been pending for at least an election timeout. */
   get isStalled(): boolean {
     return this.persistence.inFlightTicks >= this.config.electionTicks;
   }
 
   /**
    * Whether this server may campaign. It must be a voter. A voter that is being removed still
-   * counts, until it knows that its removal is committed (Diss. §4.2.2). A stalled disk, a damaged
-   * log or outdated data rules out a campaign. So does a term too large to increment, which only a
-   * forged message can cause.
+   * counts, until it knows that its removal is committed (Raft dissertation §4.2.2). A stalled
+   * disk, a damaged log or outdated data rules out a campaign. So does a term too large to
+   * increment, which only a forged message can cause.
    */
   get mayCampaign(): boolean {
     if (this.isStalled || this.voteFloor !== null) return false;
@@ -223,7 +228,7 @@ export class RaftState {
     };
   }
 
-  /** The other servers, sorted, so that equal inputs give equal outputs. */
+  /** The ids of the other servers, sorted to keep the Raft core deterministic. */
   peers(): NodeId[] {
     return allMembers(this.configuration).filter((id) => id !== this.nodeId);
   }
@@ -265,7 +270,7 @@ export class RaftState {
     this.clearVoteFloorIfCaughtUp();
   }
 
-  /** Removes the vote floor once the log is as up to date as it was before the damage. */
+  /** Clears `voteFloor` once the log is as up to date as it was before corruption truncated it. */
   clearVoteFloorIfCaughtUp(): void {
     const { voteFloor, log } = this;
     if (voteFloor === null) return;

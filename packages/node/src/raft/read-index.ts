@@ -6,14 +6,15 @@ import type { LeaderState, PendingRead, RaftState } from "./raft-state.ts";
 import { abortReads } from "./raft-state.ts";
 
 /**
- * The timeout for a read that a follower has forwarded to the leader, in election timeouts. Such a
- * read needs up to three round trips: one to the leader, the heartbeat round already in flight, and
- * the round that confirms this read.
+ * How many election timeouts a follower waits for a read that it has forwarded to the leader. Such
+ * a read needs up to three round trips: one to the leader, the heartbeat round already in flight,
+ * and the round that confirms this read.
  */
 const FORWARDED_READ_ELECTION_TIMEOUTS = 3;
 
 /**
- * Starts a read for this server's clients, and forwards it to the leader if necessary (Diss. §6.4).
+ * Starts a linearizable read for this server's clients, and forwards the read to the leader if
+ * necessary (Raft dissertation §6.4).
  */
 export function requestRead(state: RaftState): RequestId {
   const requestId = state.nextReadId;
@@ -73,9 +74,10 @@ export function handleReadIndexReply(state: RaftState, from: NodeId, reply: Read
 }
 
 /**
- * Starts one confirmation round for all waiting reads. The commit index is taken first, and
- * leadership is then confirmed by messages sent afterwards. A leader does not know the true commit
- * index until an entry of its own term is committed, so reads wait for that (Diss. §6.4).
+ * Starts one round of heartbeats that confirms leadership for all waiting reads. The commit index
+ * is recorded as the read index before the heartbeats are sent. A leader does not know the true
+ * commit index until an entry of its own term is committed, so no round starts before then (Raft
+ * dissertation §6.4).
  */
 export function startReadRound(state: RaftState, leader: LeaderState): void {
   if (leader.roundInFlight !== null || leader.waitingReads.length === 0) return;
@@ -112,8 +114,8 @@ function sendRound(state: RaftState, leader: LeaderState, reads: readonly Pendin
 }
 
 /**
- * Releases the reads of a round once a quorum has acknowledged it, which proves that this server
- * was still the leader after the round began.
+ * Lets a round's reads proceed once a quorum has acknowledged the round's heartbeats. The
+ * acknowledgments prove that this server was still the leader after the round began.
  */
 export function confirmReads(state: RaftState, leader: LeaderState): void {
   const { roundInFlight } = leader;

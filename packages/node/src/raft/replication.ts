@@ -11,7 +11,10 @@ import type { LeaderState, RaftState } from "./raft-state.ts";
  */
 const COMMIT_ANNOUNCEMENTS_MAX = 4;
 
-/** Sends each follower what it lacks, as far as its window allows. */
+/**
+ * Sends each follower the entries that it lacks, up to the limit on unacknowledged messages and
+ * bytes (the in-flight window).
+ */
 export function replicate(state: RaftState, leader: LeaderState): void {
   for (const progress of leader.progress.values()) {
     chooseLogOrSnapshot(state, progress);
@@ -39,10 +42,11 @@ export function announceCommit(state: RaftState, leader: LeaderState): void {
 }
 
 /**
- * Called on each tick to allow {@link announceCommit} one more announcement, provided that every
- * entry is committed.
- * `state.revision` is the version of the Raft algorithm, not a store revision. Announcements need
- * version 3. Lower versions are used only to replay traces recorded by older releases.
+ * Called on each tick. If every entry is committed, increments `announcementsLeft`, so that
+ * {@link announceCommit} may send one more extra heartbeat.
+ *
+ * This needs version 3 of this Raft implementation's behaviour (`state.revision`). Lower versions
+ * are used only to replay traces recorded by older releases.
  */
 export function tickCommitAnnouncements(state: RaftState, leader: LeaderState): void {
   if (state.commitIndex < state.log.lastIndex || state.revision < 3) return;
@@ -62,8 +66,9 @@ function chooseLogOrSnapshot(state: RaftState, progress: Progress): void {
     return;
   }
   progress.awaitSnapshot();
-  // `departedTicks` is null unless the server was removed from the cluster. A removed server is
-  // sent no snapshot, even though it then cannot learn of its removal from the log.
+  // Send the snapshot only to a current member: `departedTicks` counts the ticks since a server was
+  // removed, and is null for a member. A removed server gets no snapshot, even though it then
+  // cannot learn of its removal from the log.
   if (progress.departedTicks === null) state.outbox.snapshotsToSend.push(progress.id);
 }
 

@@ -7,12 +7,14 @@ import { becomeFollower, resetElectionTimer } from "./raft-state.ts";
 
 /**
  * Whether this voter has heard from a leader within the minimum election timeout, and therefore
- * ignores candidates (Diss. §4.2.3). Always true on the leader, until its quorum check fails.
+ * ignores candidates. See §4.2.3 of Ongaro's Raft dissertation, cited below as "Diss.". Always true
+ * on the leader, which steps down if it stops hearing from a quorum.
  */
 export function hasRecentLeader(state: RaftState): boolean {
   if (state.role === "leader") return true;
-  // With lease reads, an old leader's lease may still rely on this voter. So the voter waits out
-  // the whole timeout, even if it no longer knows a leader.
+  // With lease reads, a leader serves reads on the assumption that its followers will not vote for
+  // another node within the election timeout. So this voter waits for the whole timeout, even if it
+  // no longer knows who the leader is.
   const mayHaveLeader = state.leaderId !== null || state.config.leaseReads;
   return mayHaveLeader && state.leaderSilenceTicks < state.config.electionTicks;
 }
@@ -56,8 +58,8 @@ function preVoteRefusal(state: RaftState, from: NodeId, request: PreVote): Refus
 
 /**
  * Grants one vote per term, first come first served, to a candidate whose log is at least as up to
- * date (Raft §5.2, §5.4.1). The reply is sent once the vote is durable. `request.term` is
- * `currentTerm` here.
+ * date as this node's (Raft §5.2, §5.4.1). The reply is sent once the vote is durable. The caller
+ * has ensured that `request.term` equals `state.currentTerm`.
  */
 export function handleRequestVote(state: RaftState, from: NodeId, request: RequestVote): void {
   const refusal = voteRefusal(state, from, request);
@@ -85,6 +87,11 @@ function isBoundByLease(state: RaftState, { leadershipTransfer }: RequestVote): 
   return state.config.leaseReads && !leadershipTransfer && hasRecentLeader(state);
 }
 
+/**
+ * Records the vote, and tells the observer that this node yields to another node. Also restores the
+ * normal election timeout: `hurriedElections` counts the remaining election attempts that would use
+ * a shortened timeout.
+ */
 function grantVote(state: RaftState, candidateId: NodeId): void {
   state.observer?.defers?.("voteGranted");
   state.votedFor = candidateId;
@@ -95,9 +102,9 @@ function grantVote(state: RaftState, candidateId: NodeId): void {
 }
 
 /**
- * Why the candidate's log is not up to date enough for a vote, or null. If disk damage has
- * shortened this node's log, `voteFloor` is the last entry that the log had before the damage. The
- * candidate's log is then compared with that entry too.
+ * Returns why the candidate's log is not up to date enough for a vote, or null if it is. If disk
+ * damage has shortened this node's log, `voteFloor` is the last entry that the log had before the
+ * damage. The candidate's log must then also be at least as up to date as that entry.
  */
 function checkCandidateLog(state: RaftState, request: PreVote | RequestVote): Refusal | null {
   const candidateLastEntry = { index: request.lastLogIndex, term: request.lastLogTerm };

@@ -18,7 +18,7 @@ const BYTES_PER_YIELD = 256 * 1024;
 const ENTRY_COST_BYTES = 128;
 
 export interface RecoveryBackupWriterOptions {
-  /** The data that the node had as a member, preserved for the recovery. */
+  /** The snapshot and log that the node kept when it left its old cluster. */
   readonly sealedData: SealedData;
   /**
    * The user's state machine. It must be in its initial state, and is reset to that after each
@@ -31,10 +31,11 @@ export interface RecoveryBackupWriterOptions {
 }
 
 /**
- * Writes a backup of a surviving node's data for a recovery. The node is sealed: it has left its
- * old cluster and set its data aside. Its whole log is applied to a new store, which is saved as
- * the backup file. Entries not known to be committed are included, because the lost leader may have
- * acknowledged them.
+ * Writes a backup of a surviving node's data, so that a cluster that lost its quorum can be
+ * recovered. The node has already left the old cluster and set its snapshot and log aside ("sealed"
+ * them). This class loads the snapshot into a new store, applies the whole log, and saves the store
+ * as the backup file. Entries not known to be committed are included, because the lost leader may
+ * have acknowledged them.
  */
 export class RecoveryBackupWriter {
   readonly #options: RecoveryBackupWriterOptions;
@@ -94,6 +95,10 @@ export class RecoveryBackupWriter {
     const store = new KvStateMachine(application, this.#options.clock);
     store.replayThrough(Infinity);
     const accessChangedAtMs = await this.#applyLog(store, await this.#loadSnapshotAndLog(store));
+    /**
+     * The time up to which the backup's users and permissions are known to be current. This node
+     * may have missed later changes.
+     */
     const accessKnownUntilMs = accessChangedAtMs ?? sealedData.snapshotTimeMs();
     const header = { ...this.#createHeader(store), accessKnownUntilMs };
     const snapshot = store.view("current");

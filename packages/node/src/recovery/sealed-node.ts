@@ -21,9 +21,9 @@ const CHUNK_BYTES = 1024 * 1024;
 type Refusal = Pick<ErrorReply, "code" | "message">;
 
 /**
- * The running node that owns a {@link SealedNode}. While a cluster is being recovered from a lost
- * quorum, this node is not a member of any cluster. It keeps its port open, and waits for the new
- * cluster to be created.
+ * After a cluster loses its quorum, `quorate recover` creates a new cluster from the surviving
+ * nodes' data. Meanwhile, each survivor belongs to no cluster, and waits with its port open.
+ * Through this handle, {@link SealedNode} reads the waiting node's status and can stop the node.
  */
 interface WaitingNodeHandle {
   readonly status: WaitingStatus;
@@ -62,15 +62,18 @@ export class SealedNode {
     return `is sealed for a recovery that has not finished: run ${formatApplyCommand(this.#options.sealedData.seal.plan)}`;
   }
 
-  /** The security flags that protect the old data, as they did while the node was a member. */
+  /**
+   * The security settings that the node had as a member. They still apply, so that the frozen data
+   * stays protected.
+   */
   get securityFlags(): SecurityFlags {
     return this.#options.sealedData.seal.flags;
   }
 
   /**
-   * The stored rows that record the members' `hold-upgrades` setting. With that setting, a cluster
-   * keeps its old data format until an operator finishes the upgrade. The new cluster must inherit
-   * these rows, even if the members that had the setting are lost.
+   * The database rows that record which members have the `hold-upgrades` setting. With that
+   * setting, a cluster keeps its old data format until an operator finishes the upgrade. The new
+   * cluster must inherit these rows, even if those members are lost.
    */
   get upgradeHoldRows(): PeerRows {
     return this.#options.sealedData.seal.hold ?? [];
@@ -88,7 +91,10 @@ export class SealedNode {
     return restore !== undefined && founders.map(({ id }) => id).join() === names.join();
   }
 
-  /** Calls `reply` once, now or later. */
+  /**
+   * Handles a recovery step (`Recover`), or a request for a chunk of the node's backup
+   * (`ReadCopy`). Calls `reply` exactly once, possibly asynchronously.
+   */
   serve(
     request: RecoverRequest | ReadCopyRequest,
     node: WaitingNodeHandle,
@@ -113,7 +119,10 @@ export class SealedNode {
     }
   }
 
-  /** Never rejects. */
+  /**
+   * Reads one chunk of the backup of the node's data. A failure is returned as a refusal, so the
+   * promise never rejects.
+   */
   async #readBackupChunk({ requestId, offset }: ReadCopyRequest): Promise<CopyReply | Refusal> {
     const { sealedData, backupWriter } = this.#options;
     try {
@@ -143,8 +152,9 @@ export class SealedNode {
   }
 
   /**
-   * Replaces the recovery plan. A reservation made under the old plan stays in force, and may
-   * prevent the node from creating a cluster with a different set of survivors.
+   * Replaces the recovery plan. If the node has already promised to join a new cluster under the
+   * old plan, that promise still holds. The node may then be unable to bootstrap a cluster with a
+   * different set of survivors.
    */
   #replacePlan(plan: RecoverRequest["plan"]): Refusal | null {
     const { sealedData, log } = this.#options;
@@ -159,7 +169,8 @@ export class SealedNode {
 
   /**
    * Cancels the recovery, so that the node can rejoin its old cluster as if it had merely been
-   * down. Refused if the node has a reservation, because the new cluster may already exist.
+   * down. Refused if the node has promised to join the new cluster, because that cluster may
+   * already exist.
    */
   #unseal(node: WaitingNodeHandle): Refusal | null {
     const { sealedData, log } = this.#options;

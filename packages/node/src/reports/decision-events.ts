@@ -16,22 +16,24 @@ export interface DecisionEventsOptions {
 type Reason = Transition | FollowReason;
 
 /**
- * Emits an event for each decision of the Raft core, such as a vote or a role change. The core
- * announces its reason just before it acts, so the reason is saved until the new state is visible.
- * Waiting for `onStep` would be too late: the core may make many decisions before that method is
- * called. Each decision is therefore reported before the next message or decision changes the state
- * again.
+ * Emits an event for each decision of the Raft core, such as a vote or a role change.
+ *
+ * Just before the core acts, it calls one of the hooks `changes`, `defers`, `refuses` and
+ * `truncates`. The new state is not visible yet, so `changes` and `defers` only save the core's
+ * reason. The event is emitted when the next message or decision arrives, or at the latest in
+ * `onStep`. Emitting only in `onStep` would lose events, because the core may make many decisions
+ * in one step.
  */
 export class DecisionEvents implements Observer {
   /**
-   * Why the node has stopped standing for election, for example "it has lost its files". The code
-   * that withdraws the node sets this, because the Raft core is not told the reason.
+   * Why the node no longer stands for election, for example "it has lost its files". Set by the
+   * code that withdraws the node from elections, because the Raft core is not told the reason.
    */
   withdrawalReason: string | null = null;
   readonly #options: DecisionEventsOptions;
   readonly #grantedBy = new Set<NodeId>();
   readonly #refusedBy = new Set<NodeId>();
-  /** The state that the events so far describe. */
+  /** The Raft state at the time of the last report. Changes are detected by comparing with it. */
   #reportedView: RaftView | null = null;
   /** The reason for a decision that is not reported yet. */
   #pendingReason: Reason | null = null;
@@ -39,6 +41,7 @@ export class DecisionEvents implements Observer {
   #lastSender: NodeId = "";
   #lastVoteRequest: RequestVote | PreVote | null = null;
   readonly #lastLeaderContact = { term: 0, atMs: 0 };
+  /** The leader whose process was seen to exit. Saved to explain the election that follows. */
   #downLeaderId: NodeId | null = null;
   #campaignBeganMs = 0;
   #ledSinceMs = 0;
@@ -49,9 +52,10 @@ export class DecisionEvents implements Observer {
 
   /** Called just before the core changes its role, or starts, advances or abandons an election. */
   changes(reason: Transition): void {
-    // When the leader's process exits, a follower shortens its election timer (`timerShortened`).
-    // The follower that is first in line to succeed it then campaigns at once (`firstInOrder`).
-    // These two calls are one decision, so nothing is reported in between.
+    // When the leader's process exits, each follower shortens its election timer (reason
+    // `timerShortened`). The followers take turns to campaign, and the first one starts at once
+    // (reason `firstInOrder`). On that follower the two calls describe one decision, so nothing is
+    // reported between them.
     if (reason !== "firstInOrder") this.#reportChanges();
     if (reason === "timerShortened") this.#downLeaderId = this.#options.view().leaderId;
     this.#pendingReason = reason;

@@ -70,6 +70,10 @@ function commandText(command: DecodedCommand): string {
   }
 }
 
+/**
+ * Previews a command for the user's own state machine. A method call in the typed client's binary
+ * encoding is decoded first. Other commands are shown as escaped bytes.
+ */
 function applicationText(command: Uint8Array): string {
   const callDescription = describeTypedCall(command);
   return visibleStart(
@@ -78,7 +82,10 @@ function applicationText(command: Uint8Array): string {
   );
 }
 
-/** Describes a change by its kind, user and role only, so that no password hash is shown. */
+/**
+ * Describes an access control change by its kind, user and role only, so that no password hash is
+ * shown.
+ */
 function accessText(change: AccessChange): string {
   const names = [
     ...("user" in change ? [change.user] : []),

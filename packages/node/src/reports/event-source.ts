@@ -15,11 +15,15 @@ export interface EventSourceOptions extends DecisionEventsOptions {
 const THROTTLE_MS = 1000;
 
 /**
- * Derives a node's events from its state before and after each step, and from the messages it
- * exchanges. It only observes.
+ * Produces the events that a node reports to operators, such as elections, commits and slow disk
+ * writes. It compares the Raft state before and after the node handles its inputs (`onStep`), and
+ * watches the node's messages. It never changes the Raft state.
  */
 export class EventSource implements DriverObserver {
-  /** Must be registered as the Raft core's observer by the code that creates this `EventSource`. */
+  /**
+   * Emits the events for Raft's decisions, such as votes and role changes. The code that creates
+   * this `EventSource` must register this object as the Raft core's observer.
+   */
   readonly decisions: DecisionEvents;
   readonly #options: EventSourceOptions;
   #commitReportedAtMs = Number.NEGATIVE_INFINITY;

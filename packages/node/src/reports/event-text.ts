@@ -18,7 +18,7 @@ export interface EventDraft {
   readonly details: Readonly<Record<string, string | number | boolean | null>>;
 }
 
-/** `287 ms`, `4.1 s`, `12 min`: two or three digits and a unit. */
+/** Formats a duration briefly, such as `287 ms`, `4.1 s` or `12 min`. */
 export function formatDuration(durationMs: number): string {
   if (durationMs < 1000) return `${Math.round(durationMs)} ms`;
   const seconds = durationMs / 1000;
@@ -28,16 +28,19 @@ export function formatDuration(durationMs: number): string {
   return minutes < 120 ? `${Math.round(minutes)} min` : `${Math.round(minutes / 60)} h`;
 }
 
-/** `1041–1045 (5 entries)` or `1041`. */
+/** Formats a range of log indexes, such as `1041–1045 (5 entries)`, or `1041` for a single entry. */
 export function formatRange(first: LogIndex, last: LogIndex): string {
   return first === last ? String(first) : `${first}–${last} (${last - first + 1} entries)`;
 }
 
-/** The state around one decision of the Raft core. */
+/**
+ * The Raft core's state before and after a change of role, and the details needed to explain that
+ * change.
+ */
 interface DecisionContext {
   readonly before: RaftView;
   readonly after: RaftView;
-  /** Time since a leader was last heard. */
+  /** The time since this node last heard from a leader. */
   readonly leaderSilenceMs: number | null;
   /** The leader that was detected to be down, if that made this node time out early. */
   readonly downLeader: NodeId | null;
@@ -71,7 +74,7 @@ const ROLE_CHANGE_TEXTS: Record<
   voteGranted: ({ after }) => `voted for ${after.votedFor}`,
 };
 
-/** The core's reason for a change of role, as a clause. */
+/** Explains why the Raft core changed its role, as part of a sentence. */
 export function reasonText(reason: Transition | FollowReason, context: DecisionContext): string {
   const text = ROLE_CHANGE_TEXTS[reason];
   return typeof text === "string" ? text : text(context);

@@ -12,9 +12,9 @@ const LAG_LIMIT_MIN_MS = 1000;
 const LAG_LIMIT_ELECTION_TIMEOUTS = 3;
 
 /**
- * The lag limit is multiplied by this factor for an uncommitted entry. No quorum has stored such an
- * entry yet, so the follower is probably not at fault. A large entry on a slow network is the
- * likelier cause.
+ * A follower that is missing only uncommitted entries may go this many times the lag limit without
+ * progress. No quorum has stored those entries yet, so the follower is probably not at fault. A
+ * large entry on a slow network is the likelier cause.
  */
 const UNCOMMITTED_LAG_LIMIT_FACTOR = 10;
 
@@ -33,7 +33,7 @@ interface FollowerLagState {
   roundStartMs: number;
   wasLastRoundLate: boolean;
   matchIndex: LogIndex;
-  /** When `matchIndex` last advanced, or was at the end of the leader's log. */
+  /** The last time that `matchIndex` advanced or that the follower had the leader's whole log. */
   lastProgressAtMs: number;
   isLagging: boolean;
 }

@@ -25,9 +25,10 @@ export interface LogFileOptions {
 /**
  * Appends lines to a file synchronously. Lines that cannot be written are dropped, so a full disk
  * never stops the node.
- * Rotation copies the file and then truncates it. The process's standard error has its own
- * descriptor for this file, so after a rename the runtime's fatal errors would go to the rotated
- * file.
+ *
+ * Rotation copies the file and then truncates it, instead of renaming it. The process's standard
+ * error is redirected to this file too, and would follow a rename. Fatal errors from Node.js would
+ * then end up in the rotated file.
  */
 export class LogFile implements DestinationStream {
   readonly #options: LogFileOptions;
@@ -67,7 +68,10 @@ export class LogFile implements DestinationStream {
     }
   }
 
-  /** Later lines are dropped, because the descriptor number may have been reused by then. */
+  /**
+   * Closes the file. Lines written afterwards are dropped, because the descriptor number may belong
+   * to another file by then.
+   */
   close(): void {
     this.#isClosed = true;
     fs.closeSync(this.#descriptor);
@@ -149,7 +153,7 @@ export class StandardOutput implements DestinationStream {
   }
 }
 
-/** How long a write waits for a full pipe, and its polling interval. */
+/** How long a write waits for room in a full pipe, and how often the write is retried meanwhile. */
 const FULL_PIPE_WAIT_MS = 50;
 const FULL_PIPE_POLL_MS = 5;
 

@@ -19,8 +19,9 @@ export function memberEvents(nodeId: NodeId, before: RaftView, after: RaftView):
 }
 
 /**
- * Whether the new configuration only adds `origin`, and changes no member. The origin is the unique
- * id of the cluster's history.
+ * Whether the new configuration has the same members, and only adds the `origin` field. That field
+ * identifies the bootstrap, restore or recovery that created the cluster. The leader records it in
+ * a configuration entry, but that is not a membership change.
  */
 function onlyAddsOrigin(before: Configuration, after: Configuration): boolean {
   const isOriginAdded = before.origin === undefined && after.origin !== undefined;

@@ -3,7 +3,10 @@ import { join } from "node:path";
 import type { Clock, Timer } from "../ports/clock.ts";
 import { DATABASE_FILE, SNAPSHOTS_FOLDER } from "../storage/contracts/schema.ts";
 
-/** Exists in the data directory during a startup that takes longer than {@link UPDATE_INTERVAL_MS}. */
+/**
+ * The file in the data directory that reports startup progress. It exists only during a startup
+ * that takes longer than {@link UPDATE_INTERVAL_MS}.
+ */
 export const START_PROGRESS_FILE = "starting.json";
 
 /** Interval between updates. A startup that finishes within the first interval writes no file. */
@@ -31,7 +34,10 @@ function processUsage(): ResourceUsage {
   return { cpuMs: (userCPUTime + systemCPUTime) / 1000, diskReads: fsRead };
 }
 
-/** The parts that are loaded concurrently at startup, with their relative cost per byte. */
+/**
+ * A starting node loads two parts concurrently: its log and its snapshot. These weights say how
+ * much one byte of each part counts towards the progress percentage.
+ */
 const LOAD_COST_PER_BYTE = { log: 1, snapshot: 1 } as const;
 
 type StartPart = keyof typeof LOAD_COST_PER_BYTE;
@@ -156,7 +162,10 @@ export class StartProgress {
   }
 }
 
-/** At most 99: startup is complete only when the node replies. */
+/**
+ * The percentage loaded so far. It is capped at 99, because startup is complete only once the node
+ * answers requests.
+ */
 function percentOf(bytesRead: BytesByPart, totals: BytesByPart): number {
   let doneCost = 0;
   let totalCost = 0;

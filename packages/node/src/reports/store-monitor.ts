@@ -24,7 +24,10 @@ export class StoreMonitor {
    * no difference.
    */
   hashMismatchLeaderId: NodeId | null = null;
-  /** 0: has space, 1: nearly full, 2: full. */
+  /**
+   * How full the store was when the last event was emitted: 0 if it had space, 1 if nearly full, 2
+   * if full.
+   */
   #reportedFullness = 0;
 
   constructor(node: Dependencies) {
@@ -32,9 +35,12 @@ export class StoreMonitor {
   }
 
   /**
-   * Checks the store after each of the leader's periodic maintenance entries, and ignores other
-   * entries. A maintenance entry may carry the leader's state hash. `result.isConfirmed` is set if
-   * this node's hash matches, and `result.difference` if it does not.
+   * Called for each applied entry, but acts only on the maintenance entries that the leader appends
+   * periodically. Reports how full the store is, and whether this node has diverged from the
+   * leader.
+   *
+   * A maintenance entry may carry a hash of the leader's state. `result.isConfirmed` is set if this
+   * node's hash matches, and `result.difference` is set if it does not.
    */
   onApplied({ index }: LogEntry, result: KvResult | null): void {
     if (result?.kind !== "maintained") return;
@@ -56,7 +62,7 @@ export class StoreMonitor {
     });
   }
 
-  /** A snapshot from the leader has replaced this node's state. */
+  /** Forgets any hash mismatch, because a snapshot from the leader has replaced this node's state. */
   onStateReplaced(): void {
     this.hashMismatchLeaderId = null;
   }

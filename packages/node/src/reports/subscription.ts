@@ -4,7 +4,7 @@ import type { Clock, Timer } from "../ports/clock.ts";
 import type { EventRing } from "./event-ring.ts";
 import type { TelemetryListener } from "./telemetry.ts";
 
-/** The destination of a stream's messages, and the bytes queued there. */
+/** The connection that a stream's messages are sent to. `queuedBytes` is the size of its send queue. */
 export interface StreamSink {
   send(message: StreamMessage): void;
   readonly queuedBytes: number;
@@ -19,7 +19,7 @@ export interface SubscriptionOptions {
   readonly status: SharedStatus;
 }
 
-/** Interval between keep-alive ticks on an idle stream. */
+/** Interval between keep-alive messages (`StreamTick`) on an idle stream. */
 const KEEP_ALIVE_INTERVAL_MS = 500;
 
 /** Backpressure: nothing is sent while more than this is queued. */
@@ -29,9 +29,10 @@ const CONGESTED_BYTES = 256 * 1024;
 const EVENTS_MAX_COUNT = 256;
 
 /**
- * One subscriber's stream. It buffers no messages, only a position in the event ring and the last
- * status sent, so a subscriber that does not read costs no more memory. Events that the ring has
- * overwritten in the meantime are reported as a gap, followed by a full status.
+ * Streams a node's status and events to one subscriber, such as a dashboard. It buffers no
+ * messages. It keeps only the last status sent and a position in the node's ring buffer of events,
+ * so memory does not grow if the subscriber stops reading. If unsent events are overwritten in the
+ * ring buffer, the subscriber gets a `StreamGap` message and then a full status.
  */
 export class Subscription implements TelemetryListener {
   readonly #options: SubscriptionOptions;
@@ -58,7 +59,7 @@ export class Subscription implements TelemetryListener {
       : events.sequenceBeforeLastN(request.eventBacklogMax);
   }
 
-  /** Sends the full status, then updates. */
+  /** Starts the stream. The full status is sent first, and updates follow. */
   start(): void {
     this.#sendPending();
     this.#scheduleKeepAlive();

@@ -55,16 +55,21 @@ interface Dependencies {
   readonly clock: Clock;
   readonly log: Log;
   readonly wallMs: () => number;
+  /** Collects the node's metrics. Undefined unless `http-listen` is set. */
   readonly meter: Meter | undefined;
 }
 
 /**
- * A node's events, counters and latencies. It observes the driver and costs almost nothing without
- * listeners. No listener can block the driver.
+ * A node's events, counters and latencies. It observes the Raft driver, which runs the Raft
+ * algorithm and its I/O. It costs almost nothing without listeners, and no listener can block the
+ * driver.
  */
 export class Telemetry implements DriverObserver<KvResult> {
   readonly events: EventRing = new EventRing();
-  /** Derives events from the driver's steps. It is a separate observer of the driver. */
+  /**
+   * Turns changes of the Raft state into events. It is registered with the driver as a separate
+   * observer.
+   */
   readonly eventSource: EventSource;
   /** Counts the messages from each peer. It is also a separate observer of the driver. */
   readonly messageRates: MessageRates;
@@ -191,7 +196,7 @@ export class Telemetry implements DriverObserver<KvResult> {
   }
 }
 
-/** Index of the last entry on disk when the directory was opened. */
+/** Index of the last log entry that was on disk when the node opened its data directory. */
 export function lastRecoveredIndex({ recovered }: Pick<Storage, "recovered">): LogIndex {
   return recovered.entries.at(-1)?.index ?? recovered.snapshot.lastIncludedIndex;
 }

@@ -68,9 +68,9 @@ export async function checkExternalCertificate(
   for (const each of [leaf, ...issuers]) checkValidityPeriod(fileOf(each), each, nowMs);
   const credentials: TlsCredentials = {
     ca: trustedCas.map(String),
-    // Put currently valid certificates first. The chain may have several certificates for the same
-    // CA, and a peer keeps only the first of them. The peer later uses that certificate to check
-    // that the open connection is still trusted.
+    // Put currently valid certificates first. If the chain has several certificates for the same
+    // CA, a peer remembers only the first one. The peer uses the remembered certificate whenever it
+    // rechecks that an open connection is still trusted.
     cert: presentedChain
       .filter(({ validTo }) => Date.parse(validTo) > nowMs)
       .toSorted((a, b) => Number(isValidAt(b, nowMs)) - Number(isValidAt(a, nowMs)))
@@ -102,6 +102,10 @@ export async function checkExternalCertificate(
   };
 }
 
+/**
+ * Tests the credentials in an in-memory TLS handshake of the node with itself. If the certificate
+ * is revoked, returns the error in `revoked`. Throws for any other failure.
+ */
 async function checkHandshake(
   credentials: TlsCredentials,
   certFile: TlsFile,
@@ -181,7 +185,10 @@ function checkNodeIdentityUri(
   throw fileError(file, problem, remedy);
 }
 
-/** The CAs above a certificate, nearest first. Like OpenSSL, it prefers those that are valid now. */
+/**
+ * Returns the certificate's issuer, that CA's issuer, and so on up to the root. If several
+ * candidates match, prefers one that is valid now, as OpenSSL does.
+ */
 function findIssuerChain(
   certificate: X509Certificate,
   candidates: readonly X509Certificate[],

@@ -13,7 +13,7 @@ import { mayInvalidateCertificates, TrustCheck } from "./trust-check.ts";
 const EXPIRY_CHECK_INTERVAL_MS = 1000;
 /** Certificate chains verified per event loop iteration. Each takes up to a millisecond. */
 const CHAINS_PER_TURN = 8;
-/** Well beyond the deadline of any handshake. */
+/** A generous upper bound on how long a handshake can take. Every handshake times out much sooner. */
 const HANDSHAKE_MAX_MS = 60_000;
 const LISTED_CLIENTS_MAX = 16;
 
@@ -50,9 +50,9 @@ export class OpenConnections {
    */
   #awaitingTrustCheck = new Set<TrackedConnection>();
   /**
-   * `check` verifies certificates against the current CAs and revocation lists, which were loaded
-   * at `sinceMs`. Null as long as no CA has been removed and no revocation list has changed,
-   * because the handshake's own check is then enough.
+   * The check that verifies open connections against the current CAs and revocation lists, and the
+   * time at which those were loaded. Null until a CA is removed or a revocation list changes. Until
+   * then, the check during the TLS handshake is enough.
    */
   #trust: { readonly check: TrustCheck; readonly sinceMs: number } | null = null;
   /**

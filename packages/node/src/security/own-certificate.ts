@@ -48,7 +48,11 @@ export function checkClusterKey(file: TlsFile, clusterId: string, nowMs: number)
   return key;
 }
 
-/** @throws ConfigError as {@link checkClusterKey} does. */
+/**
+ * Issues this node's certificate, signed by the CA in the cluster key file. `holder.names` lists
+ * additional host names to include.
+ * @throws ConfigError if {@link checkClusterKey} rejects the file.
+ */
 export async function issueOwnCertificate(
   file: TlsFile,
   holder: CertificateHolder & { readonly names: readonly string[] },
@@ -78,6 +82,7 @@ export async function issueOwnCertificate(
   };
 }
 
+/** Describes when the cluster key's CA expires and how to renew it, for expiry warnings. */
 export function clusterKeyExpiry({
   signer: { id, validFromMs, expiresAtMs },
 }: ClusterKey): ExpiringCredential {
@@ -96,7 +101,10 @@ function certificateHosts(holder: CertificateHolder): string[] {
   return [parseAddress(holder.advertiseAddress)?.host ?? "", ...etcdHosts].flatMap(normalizeHost);
 }
 
-/** The host in the form that certificates use: in ASCII, without a final dot or an IPv6 zone. */
+/**
+ * Converts a host to the form that certificates use: ASCII, without a final dot or an IPv6 zone.
+ * Returns a one-element list, or an empty list if a certificate cannot name the host.
+ */
 function normalizeHost(given: string): string[] {
   const host = given.replace(/%.*|\.$/u, "");
   return [host, domainToASCII(host)].filter(isCertificateHost).slice(0, 1);

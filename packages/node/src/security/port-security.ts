@@ -22,8 +22,10 @@ import type { TlsMaterial } from "./tls-material.ts";
 import type { SecurityFlags } from "../storage/directory/seal.ts";
 
 /**
- * A node's certificate and the CAs that it trusts. This type omits `close`, because only the owner
- * of the {@link TlsMaterial} may close it.
+ * A node's certificate and the CAs that it trusts. `current` holds the PEM data, and `facts` holds
+ * details for status reports, such as the expiry time. `isExternal` says that the CA is the
+ * operator's own. This type omits `close`, because only the owner of the {@link TlsMaterial} may
+ * close it.
  */
 export type NodeTls = Pick<TlsMaterial, "current" | "facts" | "isExternal" | "onChange">;
 
@@ -40,12 +42,16 @@ export interface PortSecurityOptions {
   readonly flags?: SecurityFlags;
   readonly stack: NetworkStack;
   readonly log: Log;
+  /** Counts rejected connections for the node's metrics. */
   readonly meter?: Meter | undefined;
-  /** In ms since 1970. Default: `Date.now`. */
+  /** Returns the wall-clock time in Unix milliseconds. Default: `Date.now`. */
   readonly wallMs?: () => number;
 }
 
-/** Why a node without a certificate refuses everyone once its cluster requires TLS. */
+/**
+ * The refusal sent on every incoming connection if the cluster requires TLS but this node has no
+ * certificate.
+ */
 export const CERTIFICATE_MISSING: HelloRefused = {
   type: "HelloRefused",
   code: "protocolVersion",
@@ -64,8 +70,8 @@ export class PortSecurity implements SecurityFlags {
   /** The TLS configuration for a listener. Undefined without a certificate. */
   readonly listenerSecurity: ListenerSecurity | undefined;
   /**
-   * The rules for client connections on the port of Quorate's own protocol. The component that
-   * serves those clients must set this field before the port is opened.
+   * The connection limits and the admission check for clients of Quorate's own protocol. The
+   * component that serves those clients must set this field before the port is opened.
    */
   clientRules: ClientRules | undefined;
   readonly #options: PortSecurityOptions;
@@ -123,7 +129,10 @@ export class PortSecurity implements SecurityFlags {
     return this.#options.tls !== null;
   }
 
-  /** Whether certificates come from the operator's own CA, and not from the cluster key. */
+  /**
+   * Whether certificates are signed by the operator's own CA, and not by the CA that Quorate
+   * generates (the cluster key).
+   */
   get usesExternalCa(): boolean {
     return this.#options.tls?.isExternal === true;
   }
@@ -198,8 +207,8 @@ export class PortSecurity implements SecurityFlags {
   }
 
   /**
-   * Sets the other members' `host:port`. Connections from their hosts get priority when TLS
-   * handshakes have to wait.
+   * Sets the other members' addresses (`host:port`). When incoming TLS handshakes are queued, those
+   * from the members' hosts go first.
    */
   setMemberAddresses(addresses: readonly string[]): void {
     if (this.hasCertificate) this.#memberHosts.set(addresses);
@@ -240,7 +249,10 @@ export class PortSecurity implements SecurityFlags {
     };
   }
 
-  /** Stops checking connections. Their owners close them. */
+  /**
+   * Stops checking whether the open connections are still acceptable. Does not close the
+   * connections.
+   */
   close(): void {
     this.#connections.stop();
   }
@@ -251,6 +263,10 @@ export class PortSecurity implements SecurityFlags {
     else this.#connections.add(connection);
   }
 
+  /**
+   * Converts the node's current certificates and key to the form that the network layer takes. The
+   * result is cached until they change.
+   */
   #materialOf({ current, isExternal }: NodeTls): Material {
     let material = this.#materialByCredentials.get(current);
     if (material === undefined) {

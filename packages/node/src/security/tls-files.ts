@@ -5,7 +5,7 @@ import type { ConfigFault } from "../config/config-error.ts";
 import { ConfigError } from "../config/config-error.ts";
 import type { TlsSource } from "../config/security-config.ts";
 
-/** A file that a TLS setting names. */
+/** A key, certificate or revocation list file, read from the path in a TLS setting. */
 export interface TlsFile {
   readonly setting: "cluster-key" | "tls-cert" | "tls-key" | "tls-ca" | "tls-crl";
   readonly path: string;

@@ -39,8 +39,9 @@ const DAY_MS = 86_400_000;
 const CLOCK_SET_BACK_MAX_MS = 1_800_000;
 
 /**
- * Reads a node's TLS files, issues its certificate if it has the cluster key, and keeps both current
- * until {@link TlsMaterial.close}. Null for a plaintext node.
+ * Reads a node's TLS files. If the node has the cluster key, which acts as the cluster's CA, the
+ * node issues its own certificate. Until {@link TlsMaterial.close}, changed files are reloaded and
+ * that certificate is renewed. Returns null for a plaintext node.
  *
  * @throws ConfigError if a file is missing or unusable.
  */
@@ -99,7 +100,10 @@ async function load(config: NodeTlsConfig, files: Files, loadedAtMs: number): Pr
   return { ...identity, files, loadedAtMs };
 }
 
-/** A node's certificate and the CAs that it trusts. Unusable files never replace usable ones. */
+/**
+ * A node's certificate and the CAs that it trusts. They are reloaded when the TLS files change. If
+ * the changed files are invalid, the previous credentials stay in use.
+ */
 export class TlsMaterial {
   readonly #config: NodeTlsConfig;
   readonly #environment: Required<TlsEnvironment>;
@@ -139,6 +143,10 @@ export class TlsMaterial {
     return this.#config.source.kind === "external";
   }
 
+  /**
+   * What the node reports about its certificate, such as its issuer, its expiry and the trusted
+   * CAs.
+   */
   get facts(): TlsInfo {
     return this.#loaded.facts;
   }
@@ -221,8 +229,9 @@ export class TlsMaterial {
   }
 
   /**
-   * Uses the wall clock, as peers do when they validate the certificate. A timer would be late
-   * after a suspend or a clock jump.
+   * Whether the node should issue itself a new certificate. The certificate's age is measured by
+   * the wall clock, which peers also use to validate it. A timer would fire late after a system
+   * suspend or a clock jump.
    */
   #isRenewalDue(): boolean {
     const ageMs = this.#environment.wallMs() - this.#loaded.loadedAtMs;

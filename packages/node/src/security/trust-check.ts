@@ -39,8 +39,8 @@ export class TrustCheck {
   }
 
   /**
-   * Whether `chain` is trusted. It holds DER certificates, from the leaf upwards. The other side
-   * supplied them, so each signature on the way to a trusted CA is verified.
+   * Whether `chain` is trusted. It holds DER certificates, starting with the leaf. They come from
+   * the remote party and could be forged, so every signature up to a trusted CA is verified.
    */
   accepts(chain: readonly Uint8Array[], nowMs: number): boolean {
     const untilMs = this.nextValidityChangeMs(nowMs);
@@ -54,7 +54,11 @@ export class TrustCheck {
     return Math.min(...this.#validityChangesMs.filter((atMs) => atMs > nowMs));
   }
 
-  /** Checks from the root down, so that revocation lists are only ever compared with trusted CAs. */
+  /**
+   * Whether the chain leads to a trusted CA and contains no revoked certificate. Each issuer is
+   * verified before its revocation lists are looked up, so the lists are never matched against an
+   * untrusted issuer.
+   */
   #acceptsChain([certificate, ...issuerChain]: readonly X509Certificate[], nowMs: number): boolean {
     if (certificate === undefined) return false;
     const isTrustedIssuer = (ca: X509Certificate): boolean =>
@@ -75,12 +79,14 @@ export class TrustCheck {
   }
 
   /**
-   * Whether `authority` has a valid, unrevoked path to a root. The configured CAs (the `tls-ca`
-   * setting) may include intermediates, which their own issuers can revoke. `visited` keeps
-   * cross-signed CAs from vouching for each other.
-   * Expired certificates are skipped. After a renewal, a CA may be listed with both its expired and
-   * its current certificate. To revoke that CA, an operator revokes only the current certificate,
-   * so a path through the expired certificate would keep the CA trusted.
+   * Whether a chain of valid, unrevoked certificates leads from `authority` to a root CA. This
+   * needs checking because the configured CAs (the `tls-ca` setting) may include intermediate CAs,
+   * which their issuers can revoke. `visited` stops the search from looping between CAs that have
+   * signed each other.
+   *
+   * Expired certificates are skipped. A renewed CA may be configured with both its expired and its
+   * current certificate, and an operator revokes only the current one. If the expired certificate
+   * were accepted, the revoked CA would stay trusted.
    */
   #leadsToRoot(authority: X509Certificate, nowMs: number, visited: Set<X509Certificate>): boolean {
     if (visited.has(authority) || !isValidAt(authority, nowMs)) return false;
@@ -94,9 +100,9 @@ export class TrustCheck {
   }
 
   /**
-   * Whether one of the issuer's revocation lists contains the certificate. Two CAs may share a name
-   * or a key, so a list must have both the issuer's name and its signature. If no list has both, a
-   * list with either one counts, so that a revocation is never missed.
+   * Whether `certificate` is on a revocation list of `issuer`. Two CAs may share a name or a key,
+   * so a list is attributed to `issuer` if both its issuer name and its signature match. If no list
+   * matches on both, the lists that match on either are used, so that a revocation is never missed.
    */
   #isRevoked(certificate: X509Certificate, issuer: X509Certificate): boolean {
     const hasSerial = (list: RevocationList): boolean => list.hasSerialOf(certificate);

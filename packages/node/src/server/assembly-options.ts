@@ -20,17 +20,20 @@ export interface PeerRefusal {
   readonly peer: NodeId;
   readonly refusal: HelloRefused;
   /**
-   * Whether this node knows its cluster's origin: the id that distinguishes the cluster from a
-   * restored or re-created one.
+   * Whether this node knows its cluster's origin id. That id differs between a cluster and any
+   * cluster that was restored or re-created in its place.
    */
   readonly hasOrigin: boolean;
 }
 
 /** Connection limits and timeouts of a node's port. */
 export interface PortLimits {
-  /** Maximum number of open sockets, including those that have not sent a hello. */
+  /**
+   * Maximum number of open sockets, including those that have not yet sent the handshake message
+   * (`Hello`).
+   */
   readonly connectionsMax: number;
-  /** A socket is closed if it has not sent a hello (the handshake message) within this time. */
+  /** A socket is closed if it has not sent `Hello` within this time. */
   readonly helloTimeoutMs: number;
   /** A client that sends nothing, or reads no replies, for `silenceMs` is disconnected. */
   readonly keepAlive: { readonly intervalMs: number; readonly silenceMs: number };
@@ -42,11 +45,15 @@ export const PORT_LIMITS: PortLimits = {
   keepAlive: { intervalMs: 2000, silenceMs: 10_000 },
 };
 
+/** The options of `NodeAssembly`, which creates a node's components and connects them to each other. */
 export interface NodeAssemblyOptions extends NodeEnvironment {
-  /** The store has already been restored from the directory's snapshot. Default: it is empty. */
+  /**
+   * Whether the key-value store has already been loaded from the snapshot in the data directory.
+   * Default: false, and the store is empty.
+   */
   readonly isStoreRestored?: boolean;
   readonly raft: RaftConfig;
-  /** Default: the driver's. */
+  /** Maximum bytes of a snapshot per message. Default: `CHUNK_MAX_BYTES`. */
   readonly snapshotChunkMaxBytes?: number;
   /**
    * Limits the memory used to serve clients. Default: a new budget, whose size is computed from the
@@ -61,13 +68,13 @@ export interface NodeAssemblyOptions extends NodeEnvironment {
   readonly tls?: NodeTls | null;
   readonly peerLinkLimits: PeerLinkLimits;
   /**
-   * How injected faults terminate the process. Absent if the node has no process of its own; fault
-   * injection is then disabled.
+   * The functions that fault injection calls to terminate the process. Absent if the node has no
+   * process of its own; fault injection is then disabled.
    */
   readonly exitHandlers?: ExitHandlers;
   /**
-   * Catches the node's exceptions. Without a boundary, an exception terminates the process. With
-   * one, `clock` must be `boundary.clock`.
+   * Catches the exceptions of a node that is embedded in another program. If this option is absent,
+   * an exception terminates the process. If it is set, `clock` must be `failureBoundary.clock`.
    */
   readonly failureBoundary?: FailureBoundary | undefined;
   readonly onRefused?: ((refused: PeerRefusal) => void) | undefined;
@@ -82,9 +89,9 @@ export interface NodeAssemblyOptions extends NodeEnvironment {
    */
   readonly onCommittedLogConflict?: (evidence: string) => void;
   /**
-   * Lets `quorate recover` seal the node. A sealed node stays out of Raft, even across restarts, so
-   * that its log cannot change during the recovery. Omit this if nothing would restart the node
-   * afterwards. The node then refuses to be sealed.
+   * Lets `quorate recover` seal the node, which means that the node stops running Raft, even across
+   * restarts. Its log then cannot change during the recovery. Omit this option if nothing would
+   * restart the node after the recovery. Without the option, the node refuses to be sealed.
    */
   readonly sealing?: SealOptions | undefined;
   /**
@@ -94,7 +101,10 @@ export interface NodeAssemblyOptions extends NodeEnvironment {
   readonly trace?: NodeTrace;
   readonly stack: NetworkStack;
   readonly residentBytes: () => number;
-  /** Additional observers of the driver, notified after the node's own. */
+  /**
+   * Additional observers of the `RaftDriver`, which runs the Raft core and performs its I/O. They
+   * are notified after the node's built-in observers.
+   */
   readonly observers?: readonly DriverObserver<KvResult>[];
   /** Creates the Raft core. Default: the standard core, without any wrapper. */
   readonly createCore?: CreateCore;

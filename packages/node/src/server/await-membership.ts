@@ -40,8 +40,8 @@ export interface WaitingDependencies {
   readonly monitor?: OpenMonitor | null;
   readonly etcd?: EtcdPortHandle | null;
   /**
-   * Present if `quorate recover` has sealed this node. A sealed node has left its old cluster and
-   * frozen its log, and waits for the recovery to finish.
+   * Present while the node waits for `quorate recover` to finish. That command first seals the
+   * node: it takes the node out of its old cluster and freezes the node's log.
    */
   readonly sealed?: SealedNode;
   readonly signal?: AbortSignal | undefined;
@@ -49,10 +49,12 @@ export interface WaitingDependencies {
 }
 
 /**
- * Waits until this node, which has no data yet, becomes a member of a cluster. Meanwhile it holds
- * the data directory's lock and listens on its port. Returns `member` once the directory is
- * initialized. Returns `covered` if a volume gets mounted on top of the directory, which hides the
+ * Waits until this node, which has no data yet, becomes a member of a cluster. Meanwhile the node
+ * holds the data directory's lock and listens on its port. Returns:
+ * - `member` once the directory is initialized.
+ * - `covered` if a volume gets mounted over the directory, so that the path no longer leads to the
  * directory that the node has locked.
+ *
  * @throws StorageError, ListenError, or the reason of `signal`.
  */
 export async function awaitMembership(
@@ -75,8 +77,8 @@ export async function awaitMembership(
   dependencies.etcd?.setPhase({ kind: "waiting" });
   const meter = monitor?.meter;
   await using resources = new AsyncDisposableStack();
-  // Collect garbage on return. A restore may have left a whole store in memory, and the member is
-  // about to load that state again from disk.
+  // Collect garbage on return. If the node restored a backup while waiting, the whole store may
+  // still be in memory, and the node is about to load a second copy from disk.
   resources.defer(forceGarbageCollection);
   resources.defer(() => directory.close());
   const security = createPortSecurity(config, dependencies);
@@ -133,6 +135,9 @@ function createPortSecurity(
  * If `quorate recover` has sealed this node, waits for that recovery to end. Afterwards the node is
  * a member of the recovered cluster, or of the old cluster if the recovery was cancelled. Returns
  * the configuration to continue with.
+ *
+ * The directory is opened again after the wait, because opening it completes any unfinished step of
+ * the recovery on disk.
  * @throws StorageError, ListenError, or the reason of `signal`.
  */
 export async function awaitRecovery(

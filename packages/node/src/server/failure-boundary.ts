@@ -26,7 +26,10 @@ export class FailureBoundary {
     };
   }
 
-  /** Returns null if `fn` throws. */
+  /**
+   * Runs `fn` and returns its result. If `fn` throws, passes the exception to `onError` and returns
+   * null.
+   */
   run<Result>(fn: () => Result): Result | null {
     try {
       return fn();
@@ -88,6 +91,7 @@ export class FailureBoundary {
   }
 }
 
+/** The I/O interfaces that the Raft driver uses. */
 export interface DriverPorts {
   readonly storage: Storage;
   readonly transport: Transport;

@@ -25,8 +25,9 @@ import type { PeerContact } from "../transport/tcp-transport.ts";
 import type { ByteProgress, SnapshotStatus } from "../driver/driver-outcomes.ts";
 
 /**
- * Refusal messages are truncated to this length, in UTF-16 code units. It is the limit for any
- * string in a protocol message.
+ * A status can include messages that explain why one node refused another's connection. These
+ * messages are truncated to this length, in UTF-16 code units, which is the protocol's limit for
+ * any string.
  */
 const REFUSAL_MAX_LENGTH = 512;
 
@@ -60,10 +61,10 @@ export function buildStatus(node: Dependencies, measured: Measurements): NodeSta
     keyCount: store.keyCount,
     clientConnections: connections.filter((one) => one.remoteHello.role === "client").length,
     storageBytes: directory.sizeBytes(),
-    // `upgradeHold.isHeld` means that a data format upgrade is waiting for `quorate
-    // finish-upgrade`. If that command was interrupted, the data directory may already require a
-    // newer format than the store uses. The node then cannot be downgraded, so report the
-    // directory's format.
+    // A `level` is the internal number of a data format. Normally, report the store's format.
+    // `upgradeHold.isHeld` means that a format upgrade is waiting for `quorate finish-upgrade`. If
+    // that command was interrupted, the data directory may already require a newer format than the
+    // store uses. The node then cannot be downgraded, so report the directory's format.
     format: formatNumberOfLevel(upgradeHold.isHeld ? directory.requiredLevel : store.level),
     newestFormat: formatNumberOfLevel(NEWEST_LEVEL),
     isUpgradeHeld: upgradeHold.isHeld,
@@ -115,8 +116,9 @@ export function buildStatus(node: Dependencies, measured: Measurements): NodeSta
 }
 
 /**
- * Null if this status includes a hash of the application's state. Otherwise the version number that
- * the omitted hash would have had.
+ * A node may skip hashing the application's state when it builds a status. In that case, returns
+ * the version of the application's hash algorithm. Returns null if the status includes the hash, or
+ * if the application has no hash function.
  */
 function skippedHashVersion(
   { store }: Dependencies,

@@ -64,11 +64,12 @@ import type { NodeAssemblyOptions } from "./assembly-options.ts";
 import { buildStatus } from "./member-status.ts";
 
 /**
- * Creates the components of one node, and passes the driver's events to them. Components find each
- * other through this object. Each sees it through a narrow interface that lists only the components
- * in lower layers.
- * Whoever creates the assembly (its owner) supplies the real or simulated environment, and starts
- * and stops the node.
+ * Creates the components of one node, and passes the Raft driver's events to them. Components reach
+ * each other through this object. Each component declares a narrow interface for this object, which
+ * lists only components in lower layers.
+ *
+ * The code that creates the assembly (its owner) supplies the real or simulated environment, and
+ * starts and stops the node.
  */
 export class NodeAssembly implements ServiceDependencies {
   readonly config: EffectiveConfig;
@@ -81,11 +82,14 @@ export class NodeAssembly implements ServiceDependencies {
   readonly wallMs: () => number;
   readonly etcdUrl: string | undefined;
   readonly sessionTtlMs: number | undefined;
+  /** Collects metrics. Undefined unless `http-listen` is set. */
   readonly meter: Meter | undefined;
   readonly security: PortSecurity;
   readonly transport: TcpTransport;
   readonly telemetry: Telemetry;
+  /** Estimates how stale a read from this node's store may be. */
   readonly readFreshness: ReadFreshness;
+  /** Detects that this node has stopped applying committed entries. */
   readonly progress: ProgressMonitor;
   /** Fault injection. Null unless it is enabled. */
   readonly faults: InjectedFaults | null;
@@ -99,8 +103,8 @@ export class NodeAssembly implements ServiceDependencies {
   /** Keeps the old data format until an operator finishes an upgrade. */
   readonly upgradeHold: UpgradeHold;
   /**
-   * A log entry upgrades the data format. This guard ensures that members on an older release never
-   * receive that entry.
+   * Ensures that members on an older release never receive the log entry that upgrades the data
+   * format.
    */
   readonly upgradeGuard: UpgradeGuard;
   /** Decides whether this node may exchange Raft messages. */
@@ -120,11 +124,13 @@ export class NodeAssembly implements ServiceDependencies {
   readonly router: RequestRouter;
   readonly proposer: Proposer;
   readonly service: NodeService;
+  /** Does the leader's background work, such as expiring leases and compacting history. */
   readonly housekeeper: Housekeeper;
   readonly #securityFlags: DurableFlags;
   readonly #startupReplay: StartupReplay;
   readonly #clients: NativeClients;
   readonly #replyScheduler: ReplyScheduler;
+  /** Long polls from clients that are looking for the leader. They end when this node is elected. */
   readonly #leadershipWaits: LeadershipWaits;
   /**
    * Transfers leadership away if this node cannot lead properly, for example because its disk is
@@ -439,6 +445,10 @@ export class NodeAssembly implements ServiceDependencies {
     };
   }
 
+  /**
+   * Creates the observer that keeps request handling, watches and membership up to date with Raft's
+   * state.
+   */
   #servingObserver(): DriverObserver<KvResult> {
     return {
       onStep: (before, view) => {
@@ -502,9 +512,10 @@ export class NodeAssembly implements ServiceDependencies {
     this.#startupReplay.onApplied(this.driver.lastApplied);
     this.access.notifyIfAccessChanged();
     this.router.onApplied();
-    // `watches.onApplied` schedules a task that queues the watch events. Schedule their sending
-    // right behind that task, so that it runs before the write's own reply is flushed. A client
-    // that both writes and watches then gets the events and the reply in one socket write.
+    // `watches.onApplied` schedules a task that queues the watch events. Schedule the task that
+    // sends the events right after it, so that both tasks run before the reply to the write is
+    // flushed. A client that both writes and watches then gets the events and the reply in one
+    // socket write.
     if (this.watches.onApplied()) this.#replyScheduler.scheduleRound();
     this.backups.onApplied();
   }
@@ -518,7 +529,7 @@ export class NodeAssembly implements ServiceDependencies {
     if (hello.role === "peer") {
       await new Promise<void>((done) => this.#startupReplay.whenDone(done));
     }
-    // An injected partition also drops the reply to a hello.
+    // During an injected partition, never reply to the peer's handshake.
     if (hello.role === "peer" && this.transport.isCutOff(hello.from)) {
       await new Promise(() => undefined);
     }
@@ -549,6 +560,10 @@ export class NodeAssembly implements ServiceDependencies {
     this.handshakes.recheckPeers();
   }
 
+  /**
+   * Halts the Raft driver and notifies the owner, because this node's committed log conflicts with
+   * another node's. Throws if the owner has no handler for that.
+   */
   #onHistoryConflict(evidence: string): void {
     const { onCommittedLogConflict, clock } = this.#options;
     if (onCommittedLogConflict === undefined) throw new ContradictionError(evidence);
@@ -556,6 +571,10 @@ export class NodeAssembly implements ServiceDependencies {
     clock.soon(() => onCommittedLogConflict(evidence));
   }
 
+  /**
+   * Sends clients the current ids of the cluster's history. Clients compare these ids to detect
+   * that the cluster was rebuilt or restored.
+   */
   #sendHistoryIdToClients(): void {
     this.handshakes.sendHistoryUpdate(this.#listener?.connections ?? []);
   }

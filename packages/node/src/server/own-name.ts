@@ -30,10 +30,10 @@ export class NoNameYetError extends ConfigError {}
 /**
  * Fills in the node's name and addresses, which the settings may omit with `auto-join`. The name
  * comes from the first of these sources that is available:
- * 1. The node's data in the data directory.
- * 2. The seal, a record that an unfinished `quorate recover` leaves in that directory.
+ * 1. The node id stored in the data directory, unless `usesStoredName` is false.
+ * 2. The record that an unfinished `quorate recover` leaves in that directory (see `readSeal`).
  * 3. The entry of `initial-cluster` that matches this machine.
- * @throws ConfigError if no member is this machine, or several are.
+ * @throws ConfigError if no entry matches this machine, or several do.
  * @throws StorageError if the directory has data that cannot be read.
  */
 export async function withNodeNameAndAddresses(
@@ -60,6 +60,10 @@ export async function withNodeNameAndAddresses(
   };
 }
 
+/**
+ * Returns the node's name, from the node id stored in the data directory. The id of a node that
+ * joined by itself has a suffix, as in `n1.3fa9c2`, which is removed.
+ */
 async function storedName({ dataDirectory, initialCluster }: NodeConfig): Promise<string> {
   const id = await readOwner(dataDirectory);
   return initialCluster.some((member) => member.id === id) ? id : nameOfMember(id);

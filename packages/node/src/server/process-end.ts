@@ -16,7 +16,7 @@ export const EXIT = {
    * - The directory belongs to a cluster that a restore or recovery has replaced.
    */
   conflict: 9,
-  /** A broken invariant, a failed application, or an unexpected exception. */
+  /** A broken invariant, a failure in the user's own state machine, or an unexpected exception. */
   bug: 70,
   /** The data directory cannot be read or written. */
   io: 74,
@@ -26,8 +26,8 @@ export const EXIT = {
 
 /**
  * Logs any unhandled error and exits: after a bug, the node must not acknowledge anything more.
- * Call this before any other startup code. `saveTrace` returns the path of the trace file, which is
- * included in the log line.
+ * Call this before any other startup code. `saveTrace` writes a trace file for debugging and
+ * returns the file's path, which is included in the log line.
  */
 export function exitOnUnhandled(log: Logger, saveTrace: () => string | null = () => null): void {
   const logAndExit = (error: unknown): void => {
@@ -101,8 +101,8 @@ export class SignalHandler {
   #server: Pick<QuorateServer, "stop"> | null = null;
   #isStopping = false;
   /**
-   * A stop signal that arrived before the server had started. PID 1 of a container handles the
-   * signal after startup. Any other process exits at once.
+   * A stop signal that arrived before the server had started. If this process is PID 1 of a
+   * container, it acts on the signal after startup. Otherwise it exits at once.
    */
   #pendingSignal: NodeJS.Signals | null = null;
 

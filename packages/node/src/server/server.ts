@@ -62,8 +62,8 @@ export interface ServerDependencies {
   /** Default: no log. */
   readonly log?: Logger;
   /**
-   * The node's certificate, if the caller has opened it. The server closes it. Default: from
-   * `config`.
+   * The node's TLS certificate and key, if the caller has already loaded them. The server closes
+   * this object when it stops. Default: loaded from the files named in `config`.
    */
   readonly tls?: TlsMaterial | null;
   readonly clock?: Clock;
@@ -85,9 +85,10 @@ export interface ServerDependencies {
    */
   readonly onReplaced?: (error: Error) => void;
   /**
-   * Called once the server has stopped because `quorate recover` has sealed it. Sealing freezes the
-   * server's log for the recovery. The handler must call {@link startServer} again, and that call
-   * resolves after the recovery. Without this handler, the server refuses to be sealed.
+   * Called once `quorate recover` has stopped the server and frozen its log, which is called
+   * sealing. That command rebuilds a cluster that has lost its quorum. The handler must call
+   * {@link startServer} again, and that call resolves after the recovery. Without this handler, the
+   * server refuses to be sealed.
    */
   readonly onSealed?: () => void;
   /** Called when a peer refuses a connection from this server. */
@@ -110,6 +111,7 @@ export interface ServerDependencies {
  */
 type ServerResources = ServerDependencies & {
   readonly budget: MemoryBudget;
+  /** The HTTP server for metrics and health probes, or null if it is not enabled. */
   readonly monitor: OpenMonitor | null;
   readonly etcd: EtcdPortHandle | null;
 };
@@ -152,9 +154,10 @@ export async function startServer(
 }
 
 /**
- * Waits for any recovery to end and, with `autoJoin`, for the node to become a member. Then loads
- * the data directory and starts serving. If a volume is mounted over the data directory during the
- * wait, `awaitMembership` returns "covered", and this function starts over.
+ * Loads the data directory and starts serving. Before that, it waits for any `quorate recover` to
+ * end and, with `autoJoin`, for the node to become a member. During the second wait, a volume may
+ * be mounted over the data directory, and cover the old contents. `awaitMembership` then returns
+ * "covered", and this function starts over with the new contents.
  */
 async function openAndServe(
   givenConfig: NodeConfig,
@@ -200,7 +203,10 @@ async function openAndServe(
   }
 }
 
-/** The core's configuration: durations are converted to ticks, and the rest are defaults. */
+/**
+ * Builds the Raft core's configuration. Durations are converted to ticks. Settings that `config`
+ * does not have get their defaults.
+ */
 function toRaftConfig(config: NodeConfig): RaftConfig {
   const { nodeId, tickIntervalMs, heartbeatIntervalMs, electionTimeoutMs } = config;
   const { leaseReads, trailingEntries } = config;
@@ -252,9 +258,14 @@ export class QuorateServer {
   readonly #monitor: OpenMonitor | null;
   readonly #etcd: EtcdPortHandle | null;
   readonly #trace: NodeTrace;
+  /**
+   * Catches the node's exceptions and halts the server. Exists only if the caller passed
+   * `onHalted`.
+   */
   readonly #failureBoundary: FailureBoundary | undefined;
   readonly #onHalted: ((error: Error) => void) | undefined;
   readonly #halted = Promise.withResolvers<void>();
+  /** With `autoJoin`, repeats this node's join request until the node has fully joined the cluster. */
   #joiner: Joiner | null = null;
   #failure: Error | null = null;
   #listener: ListenByName | null = null;
@@ -341,7 +352,7 @@ export class QuorateServer {
     return this.#etcd?.address ?? null;
   }
 
-  /** Whether the server runs in slow mode (the setting `slow`). */
+  /** Whether the setting `slow` is on, which slows Raft down to a speed that a person can follow. */
   get isSlow(): boolean {
     return this.#node.config.slow;
   }
@@ -454,7 +465,8 @@ export class QuorateServer {
    * Resolves once this server has applied every change that any member acknowledged before the
    * call. Reads of its local state are then linearizable (Diss. §6.4).
    *
-   * @throws RequestError `noLeader` after `leaderWaitMs` without one, or `stopping`.
+   * @throws RequestError `noLeader` if there is still no leader after `leaderWaitMs`, or `stopping`
+   * if the server is stopping.
    */
   async caughtUp(leaderWaitMs = 0, isAbandoned: () => boolean = () => false): Promise<void> {
     const deadlineMs = this.#clock.nowMs() + leaderWaitMs;

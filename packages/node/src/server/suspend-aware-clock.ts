@@ -27,7 +27,10 @@ export type ReadUptime = () => number | null;
 export class SuspendAwareClock implements Clock {
   readonly #awakeClock: Clock;
   readonly #readUptime: ReadUptime;
-  /** Uptime minus time awake, at construction. */
+  /**
+   * The system's uptime minus the reading of `#awakeClock`, at construction. Any later growth of
+   * this difference is time spent suspended.
+   */
   readonly #initialOffsetMs: number;
   #suspendedMs = 0;
   #lastCheckedAtMs: number;
@@ -59,7 +62,8 @@ export class SuspendAwareClock implements Clock {
     const nowMs = this.#awakeClock.nowMs();
     const suspendedMs = uptimeMs === null ? 0 : uptimeMs - nowMs - this.#initialOffsetMs;
     if (suspendedMs > this.#suspendedMs + 2 * UPTIME_RESOLUTION_MS) {
-      // Round up: nothing may appear fresher than it is.
+      // Add the possible measurement error, so that the age of a lease or heartbeat is never
+      // underestimated.
       this.#suspendedMs = suspendedMs + UPTIME_RESOLUTION_MS;
     }
     return nowMs + this.#suspendedMs;

@@ -84,9 +84,9 @@ function isValidTransferTarget(
 }
 
 /**
- * Enables the newest store level, if every member is connected and supports it. A store level is
- * the internal version of the cluster's data format. The reply converts levels to the format
- * numbers that operators see.
+ * Upgrades the cluster to the newest data format, if every member is connected and supports that
+ * format. Internally, format versions are called levels. Operators see a different numbering, so
+ * the reply converts each level with `formatNumberOfLevel`.
  */
 export function finishUpgrade(
   node: ServiceDependencies,

@@ -25,6 +25,10 @@ const CONCURRENT_MEASUREMENTS_MAX = 8;
 /** Event loop delay is measured by setting a timer at this interval, and checking how late it fires. */
 const LOOP_DELAY_PROBE_MS = 10;
 
+/**
+ * The error message for each reason why a node cannot be made to start an election. `leaseMayRun`
+ * means that the leader's lease may still be valid.
+ */
 const EXPIRE_TIMER_ERRORS = {
   isLeader: "a leader has no election timer; choose a follower",
   mayNotCampaign:
@@ -35,6 +39,7 @@ const EXPIRE_TIMER_ERRORS = {
 
 /** Serves the requests that inspect this node or inject a fault into it. */
 export class DebugRequests implements DriverObserver<KvResult> {
+  /** The results of applying recent log entries, which `readLog` reports. */
   readonly #outcomes = new EntryOutcomes();
   readonly #node: ServiceDependencies;
   readonly #trace: NodeTrace | null;
@@ -62,6 +67,7 @@ export class DebugRequests implements DriverObserver<KvResult> {
     return message === null ? { type: "AimFaultReply", requestId } : { code: "invalid", message };
   }
 
+  /** Makes this node's election timer expire now, so that the node starts an election. */
   expireTimer({ requestId }: ExpireTimerRequest): Result {
     if (this.#node.faults === null) return { code: "faultsNotAllowed" };
     const result = this.#node.driver.expireTimer();

@@ -3,7 +3,10 @@ import { decodeCommand } from "../kv/commands/command-codec.ts";
 import type { DecodedCommand } from "../kv/commands/kv-command.ts";
 import type { ServiceDependencies } from "./member-parts.ts";
 
-/** A callback that receives the TTLs of the leases that a keep-alive entry is certain to renew. */
+/**
+ * A callback that receives the TTL of each lease that a keep-alive is guaranteed to renew once its
+ * log entry is applied.
+ */
 type OnCertainRenewals = (ttls: ReadonlyMap<LeaseId, number>) => void;
 
 interface Renewal {
@@ -23,9 +26,10 @@ const SCAN_BYTES_PER_STEP = 64 * 1024;
 
 /**
  * Lets the leader answer lease keep-alives that are committed, but are stuck behind an entry that
- * takes long to apply. It looks ahead through the committed entries, and reports a renewal only if
- * every member is certain to renew the lease on applying the keep-alive. So an early reply promises
- * exactly what the normal reply would, even if the leader changes.
+ * takes long to apply. This class scans the committed entries that have not been applied yet. It
+ * reports a renewal only if every member is guaranteed to renew the lease on applying the
+ * keep-alive. So an early reply promises exactly what the normal reply would, even if the leader
+ * changes.
  */
 export class EarlyRenewals {
   readonly #node: ServiceDependencies;
@@ -116,8 +120,8 @@ export class EarlyRenewals {
     for (const id of ids) {
       const lease = store.leaseOf(id);
       if (lease === null || lease.endsAtMs <= timeMs || this.#revokedAtIndex.has(id)) continue;
-      // Only root and the lease's owner are certain to succeed. Another user's permission depends
-      // on the lease's keys, which unapplied entries may change.
+      // A renewal is guaranteed only for root and the lease's owner. Another user's permission
+      // depends on the lease's keys, which unapplied entries may change.
       if (mayRenewAll || rights?.owner === store.leaseOwner(id)) ttls.set(id, lease.ttlMs);
     }
     return ttls;

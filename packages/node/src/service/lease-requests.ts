@@ -97,6 +97,10 @@ export class LeaseRequests {
     });
   }
 
+  /**
+   * Lists the ids of all leases. `acceptsJoined` means that the client can decode the ids from one
+   * concatenated string. `isJoined` selects that encoding for the reply.
+   */
   list({ requestId, acceptsJoined }: LeasesRequest, done: Done, whenWritable?: ScheduleRead): void {
     this.#whenUpToDateOnLeader(done, whenWritable, () => {
       const { store } = this.#node;

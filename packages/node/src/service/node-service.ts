@@ -34,7 +34,7 @@ interface Dependencies extends ServiceDependencies {
   readonly watches: WatchHub;
 }
 
-/** A stream that must end if the caller who opened it loses the permission for it. */
+/** A stream that must end if the caller who opened it is no longer allowed to read it. */
 interface Revocable {
   /**
    * Checks the caller's permission again. Call it whenever {@link AccessControl} reports a change.
@@ -106,9 +106,9 @@ export class NodeService {
   }
 
   /**
-   * Whether memory must be reserved for the reply before the request runs. Normally the node builds
-   * a large reply only when the client is ready to read it. A reservation is needed when the node
-   * cannot wait like that, as when the reply will arrive from the leader.
+   * Whether memory must be reserved for the reply before the request runs. Normally the node limits
+   * its memory use by building a large reply only when the client is ready to read it. Some replies
+   * cannot be delayed, such as the leader's reply to a forwarded request. Those need a reservation.
    */
   #needsReservation({ type }: UnaryRequest, { allowsForwarding }: RequestContext): boolean {
     const { router } = this.#node;

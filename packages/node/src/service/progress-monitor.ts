@@ -24,9 +24,11 @@ interface Dependencies extends Replica {
 type FailedRead = Extract<ReadOutcome, { kind: "failed" }>;
 
 /**
- * Detects that this member is stuck: for whatever reason, it has not applied an entry that was
- * committed some seconds ago. Its reads would hang and its watches would be silent, so its API
- * servers send clients to other nodes until it has caught up.
+ * Detects that this member is stuck, which means that an entry committed some seconds ago is still
+ * not applied. On a stuck member, reads would hang and watches would deliver nothing. The member
+ * therefore sends clients to other nodes until it has caught up. The check runs after each step,
+ * which is one iteration of the loop that drives Raft.
+ *
  * Merely having no leader does not count as stuck, because the other members may have no leader
  * either.
  */
@@ -37,11 +39,18 @@ export class ProgressMonitor implements DriverObserver {
   readonly #pendingReads = new SequenceMap<(outcome: ReadOutcome) => void>();
   #nextReadId = 0;
   #leaderCommit: LogIndex = 0;
-  /** What the leader had committed when the current wait began. */
+  /**
+   * The index that this member must apply to show progress: the leader's commit index when
+   * `#waitedMs` started counting.
+   */
   #awaitedIndex: LogIndex = 0;
   #isStuck = false;
+  /** How long this member has been waiting to apply `#awaitedIndex`. */
   #waitedMs = 0;
-  /** Null if the member was not behind at the last step. */
+  /**
+   * The time up to which `#waitedMs` has been counted, usually that of the previous step. Null
+   * while no wait is being timed.
+   */
   #lastStepMs: number | null = null;
   #lastFragmentMs = 0;
 
@@ -77,7 +86,10 @@ export class ProgressMonitor implements DriverObserver {
     this.#listeners.delete(listener);
   }
 
-  /** Like the driver's `readIndex`, but fails if the member is stuck, or becomes so. */
+  /**
+   * Requests a Raft read index for a linearizable read. Fails if the member is stuck, or gets stuck
+   * while the read waits.
+   */
   readIndex(done: (outcome: ReadOutcome) => void, isForClient = false): void {
     const refusal = this.readRefusal();
     if (refusal !== null) return done(refusal);
@@ -134,8 +146,8 @@ export class ProgressMonitor implements DriverObserver {
     const { driver, disk, handshakes, participation } = this.#node;
     if (role === "leader") return false;
     if (driver.lastApplied < this.#leaderCommit) return true;
-    // A member that has lost its files, was removed or is banned by its peers will never learn of
-    // another commit.
+    // A member will never learn of another commit if it has lost its files, was removed or is
+    // banned by its peers. Such a member counts as behind once it has no leader.
     const isOutOfCluster =
       disk.lostFileDescription !== null || handshakes.isRemoved || participation.exclusion !== null;
     return isOutOfCluster && leaderId === null;

@@ -16,9 +16,9 @@ import type { Seal, SealStore } from "../storage/directory/seal.ts";
 import { formatApplyCommand, checkSurvivor } from "../storage/directory/seal.ts";
 
 /**
- * A member reports the terms at the end of its log as at most this many runs. A run is a stretch of
- * entries with the same term. A recovery needs only the terms of uncommitted entries, and those
- * entries rarely span more than two terms.
+ * For a recovery, a member describes the end of its log as runs of consecutive entries with the
+ * same term. This is the most runs that it reports. A recovery needs only the terms of uncommitted
+ * entries, which rarely span more than two terms.
  */
 const TERM_RUNS_MAX = 64;
 
@@ -39,8 +39,9 @@ export interface SealOptions {
 }
 
 /**
- * A member's side of `quorate recover`. The member reports its log, and seals itself on request.
- * Sealing takes the member out of its cluster.
+ * Handles the requests of `quorate recover`, which rebuilds a cluster from its surviving members
+ * after quorum is lost. This member describes its log and, on request, seals itself: it leaves the
+ * old cluster and freezes its log.
  */
 export class RecoveryHandler {
   readonly #node: ServiceDependencies;
@@ -86,8 +87,8 @@ export class RecoveryHandler {
       name: this.#sealOptions?.name ?? nodeId,
       address,
       // The origin is the cluster's unique id, and is stored in a log entry. Report the origin even
-      // if this node does not know that the entry is committed. The lost members may have committed
-      // the entry, and given the id to their clients.
+      // if this node does not know whether that entry is committed. The members that are now gone
+      // may have committed the entry, and given the id to their clients.
       origin: configuration.origin?.id ?? null,
       replaces: configuration.origin?.replaces ?? [],
       commitIndex,

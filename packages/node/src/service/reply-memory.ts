@@ -9,8 +9,8 @@ import type { Caller, CallerMemory, RequestContext } from "./request-context.ts"
 import { isEssential, traitsOf } from "./request-traits.ts";
 
 /**
- * A reply up to this size needs no reservation: the memory already charged for its pending request
- * roughly covers it.
+ * A reply up to this size needs no memory reservation. Each pending request already counts against
+ * the node's memory budget, and that amount roughly covers a small reply.
  */
 const UNRESERVED_REPLY_MAX_BYTES = 2048;
 /**
@@ -29,16 +29,20 @@ interface Dependencies extends ServiceDependencies {
 type ReplyCallback = (reply: ClientReply) => void;
 type ResultCallback = (result: ClientReply | Refusal) => void;
 
-/** The memory of one request's reply. */
+/** Tracks the memory reserved for one request's reply. */
 interface Allocation {
   readonly caller: Caller;
+  /**
+   * The client's account in the node's memory budget, if the API server that received the request
+   * keeps one.
+   */
   readonly memory: CallerMemory | undefined;
   /** Whether the request has priority when memory is short, as a lease renewal does. */
   readonly isEssential: boolean;
   readonly isReadOnly: boolean;
   /**
-   * A temporary account in the memory budget. It is opened on demand if the API server that
-   * received the request supplied no `memory`.
+   * Used instead of `memory` if that is undefined. This account is opened on demand, for this
+   * request only.
    */
   temporaryAccount: Account | null;
   reservation: Reservation | null;
@@ -106,10 +110,10 @@ export class ReplyMemory {
     return (result) => {
       const refusal = "type" in result ? this.#chargeExcess(allocation, result) : null;
       const { temporaryAccount } = allocation;
-      // From here on, the API server that received the request charges the reply to the memory
-      // budget. If that server supplied `allocation.memory`, it does so at once. Otherwise it does
-      // so later, in a promise callback, so keep the temporary account open until then. If the
-      // account closed now, all the replies of this event loop iteration would pile up uncounted.
+      // Release the reservation, because the API server now takes over counting the reply's memory.
+      // A server with its own account (`allocation.memory`) counts the reply synchronously. Other
+      // servers count it later, in a promise callback, so the temporary account must stay open
+      // until then. Otherwise all replies of this event loop iteration would pile up uncounted.
       if (temporaryAccount === null) allocation.reservation?.release();
       else void Promise.resolve().then(() => releaseAndClose(temporaryAccount));
       done(refusal ?? result);
@@ -124,8 +128,8 @@ export class ReplyMemory {
     const excessBytes = bytesOf(reply) - allocation.reservedBytes;
     if (excessBytes <= UNRESERVED_REPLY_MAX_BYTES) return null;
     const memory = this.#memoryOf(allocation);
-    // Unlike a transaction's reply, the reply to an application command cannot be rebuilt for a
-    // retry, so it is charged with the priority of an essential request.
+    // Give the reply to an application command priority when memory is short. Unlike a
+    // transaction's reply, it cannot be rebuilt if the client retries.
     const isCommand = reply.type === "ApplyReply";
     const memoryRefusal = memory.tryCharge(
       "pending",
@@ -158,8 +162,8 @@ export class ReplyMemory {
   }
 
   #memoryOf(allocation: Allocation): CallerMemory {
-    // No eviction handler is needed: the account holds only memory for pending requests, which is
-    // never evicted.
+    // The callback would run if the node evicted this account to free memory. It can be empty,
+    // because the account holds only memory for pending requests, which is never evicted.
     return (
       allocation.memory ??
       (allocation.temporaryAccount ??= this.#node.access.openMemoryAccount(

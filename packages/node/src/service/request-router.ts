@@ -43,6 +43,7 @@ interface Dependencies extends ServiceDependencies {
 }
 
 type Reply = (reply: ClientReply) => void;
+/** Completes a request. Unlike `Reply`, it also accepts a refusal, which is sent as an error reply. */
 type Done = (result: ClientReply | Refusal) => void;
 /**
  * The requests that have an entry in `#handlers`. Puts and deletes do not: they are the hot path,
@@ -69,8 +70,8 @@ export class RequestRouter {
   /** Delays writes that are expensive to apply, so that they do not hold up other users' writes. */
   readonly #workWindow: WorkWindow;
   /**
-   * The handler for each request type. `Found` (as in "to found a cluster") and `Upload` create a
-   * new cluster, so a node that is already a member refuses them.
+   * The handler for each request type. The `Found` and `Upload` requests bootstrap a new cluster,
+   * so a node that is already a member refuses them.
    */
   readonly #handlers: { readonly [R in HandledRequest as R["type"]]: Handler<R> } = {
     Get: (request, done, context) => this.#read(request, done, context),
@@ -84,9 +85,10 @@ export class RequestRouter {
     Upload: (_request, done) => done(this.#alreadyInitializedRefusal()),
     Join: (request, reply) => void this.#node.joins.join(request).then(reply),
     Recover: (request, done, { caller }) => done(this.#node.recovery.handle(request, caller)),
-    // A node serves `ReadCopy` only while it is "sealed": taken out of service by `quorate
-    // recover`. This node is a running member instead, perhaps because a concurrent recovery has
-    // just finished. Replying `stopping` makes the caller check the node's state again.
+    // `quorate recover` takes nodes out of service ("seals" them), and then copies a node's data
+    // with `ReadCopy`. A request that arrives here has reached a node that is in service, perhaps
+    // because a concurrent recovery has just finished. Replying `stopping` makes the caller check
+    // the node's state again.
     ReadCopy: (_request, done) =>
       done({ code: "stopping", message: `${this.#node.identity.nodeId} is not sealed` }),
     SetFaults: (request, done) => setFaults(this.#node, request, done),
@@ -192,7 +194,10 @@ export class RequestRouter {
     this.#queries.onApplied();
   }
 
-  /** Call after each step of the driver. */
+  /**
+   * Call after each Raft step, so that lease keep-alives can be answered once they are committed,
+   * without waiting for them to be applied.
+   */
   onStep(commitIndex: number): void {
     this.#leases.earlyRenewals.onStep(commitIndex);
   }
@@ -211,8 +216,8 @@ export class RequestRouter {
   }
 
   /**
-   * Routes a request while faults are injected: both the request and its reply pass through the
-   * fault filters in `gates`.
+   * Routes a request during fault injection. `gates` holds the fault rules, which can intercept
+   * both the request ("from" the client) and its reply ("to" the client).
    */
   #routeWithFaults(
     gates: Gates,
@@ -298,8 +303,8 @@ export class RequestRouter {
 
   #write(request: WriteRequest, reply: Reply, context: RequestContext): void {
     const { caller } = context;
-    // A transaction that is too long will be refused, so estimating, copying and queueing it would
-    // be wasted.
+    // A transaction with too many operations will be refused. So do not estimate its cost, or copy
+    // it into the queue for expensive writes.
     const isTooLong = request.type === "Txn" && this.#writes.tooManyOpsRefusal(request) !== null;
     const work = isTooLong ? null : this.#workWindow.estimateWork(request, caller);
     if (work !== null) this.#writeThroughWorkWindow(request, reply, work, context);

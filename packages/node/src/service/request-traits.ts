@@ -1,6 +1,8 @@
 /*
- * The properties of each request type that decide how the server authorizes, throttles and audits
- * it. The handlers are in request-router.ts.
+ * The properties ("traits") of each request type that decide how the server authorizes, throttles
+ * and audits the request. Many traits estimate memory use, because the server counts pending
+ * requests and their replies against a limit, the memory budget. The handlers are in
+ * request-router.ts.
  */
 import type { ClientRequest } from "@quorate/wire";
 import type { Action } from "../kv/access/required-permissions.ts";
@@ -12,8 +14,8 @@ import type { WorkEstimate } from "../kv/work-estimate.ts";
 import { accessChangeListText, membersChangeText } from "./access/audit-text.ts";
 
 /**
- * The memory of a decoded request, its callbacks and its place in a queue. The overheads in this
- * file were measured.
+ * The memory used by a decoded request, its callbacks and its queue entry. The `*_OVERHEAD_BYTES`
+ * values in this file come from measurements.
  */
 const REQUEST_OVERHEAD_BYTES = 1024;
 /** The memory of a pending read, including the timer that it needs while it waits for a revision. */
@@ -25,19 +27,15 @@ const LEASE_DISK_BYTES = 32;
 /** The memory of one lease id in a reply, where it is a string in an array. */
 const LEASE_ID_BYTES = 64;
 /**
- * The size assumed for a reply whose size is as costly to estimate as the reply is to build. The
- * real size is charged to the memory budget later.
+ * For some replies, estimating the size would take as long as building the reply, so this size is
+ * assumed instead. The real size is charged to the memory budget later.
  */
 const ASSUMED_REPLY_BYTES = 256 * 1024;
 
 type Condition<Request> = boolean | ((request: Request) => boolean);
 type Store = Pick<KvStateMachine, "replySize" | "leaseCount" | "applicationCost">;
 
-/**
- * The properties of one request type. `Copy` is the result type of `withCopiedKeys`, normally the
- * same as `Request`. `SharedTraits` sets it to `never`, which makes those traits assignable to the
- * traits of every request type.
- */
+/** The properties of one request type. `Copy` is the return type of `withCopiedKeys`. */
 interface Traits<Request, Copy = Request> {
   /**
    * Describes the keys or leases that the request accesses, so that the store can check the
@@ -48,24 +46,25 @@ interface Traits<Request, Copy = Request> {
   /** Whether the request contains a password, and so must never be sent without TLS. */
   readonly carriesPassword: Condition<Request>;
   /**
-   * When the request is audited.
+   * When the request is recorded in the audit log.
    * - `ifAdministrative`: only if it is an administrative request.
-   * - `folded`: always, but repeats are folded into one audit event, because programs send the
-   * request routinely.
+   * - `folded`: always, but repeated requests are merged into one audit event, because programs
+   * send this request routinely.
    */
   readonly audit: "ifAdministrative" | "folded";
   /** The text that the request's audit event shows in addition to the request type. */
   readonly auditDetail: (request: Request) => string | null;
 
   /**
-   * The request keeps a lease alive or frees resources, and so may use the memory budget's
-   * emergency reserve.
+   * Whether the request keeps a lease alive or frees resources. Such a request must still be served
+   * when memory is short, so it may use a part of the memory budget that is set aside for
+   * emergencies.
    */
   readonly isEssential: Condition<Request>;
   /**
    * The memory that the request holds until it is answered. `bodyBytes` is the size of the network
-   * frame in which it arrived. That size is included if the request keeps references into the
-   * frame.
+   * frame in which the request arrived. The result includes `bodyBytes` if the request's fields
+   * point into the frame, and so keep the frame in memory.
    */
   readonly pendingBytes: (request: Request, bodyBytes: number) => number;
   /**
@@ -89,13 +88,13 @@ interface Traits<Request, Copy = Request> {
   /** Whether serving the request may visit many keys, even if the reply is small. */
   readonly isScan: Condition<Request>;
   /**
-   * Whether the reply is slow to build. One such reply uses up an event loop iteration's budget for
-   * building replies.
+   * Whether the reply is slow to build. The server limits the work of building replies in each
+   * event loop iteration, and a single slow reply reaches that limit.
    */
   readonly isReplySlowToBuild: boolean;
   /**
-   * The request is for keys or leases, and only the leader serves it. The reply has the leader's
-   * revision.
+   * Whether this is a key or lease request that only the leader serves. The revision in the reply
+   * is then that of the leader's store.
    */
   readonly usesLeadersStore: boolean;
 
@@ -109,6 +108,10 @@ interface Traits<Request, Copy = Request> {
     | null;
 }
 
+/**
+ * Traits that any request type can use as its defaults. The functions accept any request, and
+ * `Copy` is `never` so that this type is assignable to every `Traits<Request>`.
+ */
 type SharedTraits = Traits<unknown, never>;
 
 /** The default traits: a small request that may change state, and has a small reply. */
@@ -253,8 +256,8 @@ const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<R
     isScan: true,
   },
 
-  // These four are essential because deletes depend on them. To delete keys, a client needs a
-  // session, and needs `Status` to find the leader.
+  // These four requests are essential because a client needs them before it can free space by
+  // deleting keys: the client must have a session, and must find the leader with `Status`.
   OpenSession: { ...DEFAULT_TRAITS, isEssential: true },
   KeepSession: { ...DEFAULT_TRAITS, isEssential: true },
   CloseSession: { ...DEFAULT_TRAITS, isEssential: true },

@@ -75,8 +75,8 @@ export async function openStorage(options: OpenStorageOptions): Promise<SqliteSt
 
 /**
  * The id of the node whose data is in `directory`. Unlike a normal open, this neither reads the log
- * nor increments the stored count of starts.
- * @throws StorageError as {@link openStorage}.
+ * nor increments the directory's count of node starts.
+ * @throws StorageError with the same codes as {@link openStorage}.
  */
 export async function readOwner(directory: string): Promise<NodeId> {
   try {
@@ -157,6 +157,11 @@ async function readDirectory(
 
 type DatabaseContents = Omit<OpenedDirectory, "guard" | "snapshots" | "snapshotsFolder">;
 
+/**
+ * Collects the database's contents from the storage thread's reports. An `entriesAgain` report
+ * means that the thread will resend the log from its start. `onBytes` receives the number of log
+ * bytes read so far, and Infinity at the end.
+ */
 function readDatabase(
   worker: Worker,
   onSnapshot: (point: SnapshotPoint) => void,
@@ -171,7 +176,9 @@ function readDatabase(
     if (report.kind === "snapshotFound") {
       onSnapshot(report.point);
     } else if (report.kind === "entries") {
-      // The storage thread has just verified each entry's checksum.
+      // Pass `true` to skip the checksums, which the storage thread has just verified.
+      // `markLasting` declares that the buffer will never be modified, so entries may keep
+      // referring to it.
       for (const entry of decodeKeptEntries(markLasting(report.records), true)) entries.push(entry);
       bytes += report.records.length;
       onBytes(bytes);

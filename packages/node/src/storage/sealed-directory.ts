@@ -1,12 +1,15 @@
 /*
- * Manages the folder `recovery` of a data directory. `quorate recover` seals each surviving member:
- * it stops the member, and sets its files aside. The seal, which records the recovery plan, is
- * stored in one file whose name shows the progress. Each step ends by renaming that file, so the
- * next start can finish whatever a crash interrupted:
- * - sealing.json: the member has stopped, and its files are being moved into `recovery/PLAN`.
- * - sealed.json: the files have been moved, and the node waits without data.
+ * Manages the `recovery` folder of a data directory. When a cluster has lost its quorum, `quorate
+ * recover` builds a new cluster from the surviving members' data. It first "seals" each survivor:
+ * the member stops taking part in the old cluster, and its files are moved into this folder.
+ *
+ * The "seal" is a JSON file that records this fact and the recovery plan. The file's name shows how
+ * far the recovery has got. Each step ends by renaming the file, so after a crash the node can
+ * finish the interrupted step:
+ * - sealing.json: the member has stopped, and its files are being moved into `recovery/<plan id>`.
+ * - sealed.json: the files have been moved, and the node waits to join the new cluster.
  * - unsealing.json: the recovery was cancelled, and the files are being moved back.
- * - recovered.json: the node is a member of the recovered cluster.
+ * - recovered.json: the node is a member of the new cluster.
  */
 import * as fs from "node:fs";
 import { open } from "node:fs/promises";
@@ -58,8 +61,8 @@ export function isMovingData(directory: string): boolean {
 }
 
 /**
- * Creates the store through which a running member writes its seal to `directory`. Its methods
- * throw a StorageError.
+ * Returns the object that a running member uses to write its seal file to `directory`, and to read
+ * the plan of a completed recovery. A failed write throws a StorageError.
  */
 export function sealStoreOf(
   directory: string,
@@ -150,7 +153,7 @@ export class SealedDirectory implements SealedData {
   async read(listener: DirectoryListener): Promise<RecoveredState> {
     this.#guard.check();
     const expect = { clusterId: this.#seal.clusterId };
-    // No handler is needed: `openStorage` throws its own failures, and nothing is written
+    // `onFailure` can be empty: `openStorage` throws if opening fails, and nothing is written
     // afterwards.
     const onFailure = (): void => undefined;
     const storage = await openStorage({
@@ -170,6 +173,7 @@ export class SealedDirectory implements SealedData {
     });
   }
 
+  /** The modification time of the newest complete snapshot file, or 0 if there is none. */
   snapshotTimeMs(): number {
     const folder = join(this.#oldDataFolder, SNAPSHOTS_FOLDER);
     const fileNames = fs.existsSync(folder) ? fs.readdirSync(folder) : [];

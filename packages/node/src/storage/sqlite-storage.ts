@@ -58,6 +58,7 @@ export class SqliteStorage implements Storage {
    * writing any other file in the directory.
    */
   readonly guard: DirectoryGuard;
+  /** Measures and reserves free space on the file systems that hold the data directory. */
   readonly volume: Volume;
   readonly #snapshotDisk: SnapshotDisk;
   readonly #snapshotMonitor: SnapshotMonitor;
@@ -73,6 +74,7 @@ export class SqliteStorage implements Storage {
   #requiredStoreLevel: number;
   #sizeBytes: number;
   #isFull = false;
+  /** The resource that the last blocked log write ran out of, such as disk space or quota. */
   #shortage: Shortage | null = null;
   /**
    * Describes a file that was deleted, replaced or hidden by a mount, and cannot be repaired. Null
@@ -80,6 +82,7 @@ export class SqliteStorage implements Storage {
    */
   #fileLoss: string | null = null;
   #onFileLoss: ((loss: string) => void) | null = null;
+  /** Describes how the snapshot file was lost, until a new snapshot replaces it. Otherwise null. */
   #snapshotLoss: string | null = null;
   #onSnapshotLoss: ((loss: string | null) => void) | null = null;
   #state: "open" | "closing" | "failed" = "open";
@@ -188,17 +191,18 @@ export class SqliteStorage implements Storage {
   }
 
   /**
-   * The store level that a release must support to open this directory. A store level is a version
-   * of the set of log commands. If the level was just raised, this returns the new level even
-   * before it is durable.
+   * The store level that a release must support to open this directory. The store level is a
+   * version number that determines which commands the log may contain. If the level was just
+   * raised, this returns the new level even before it is durable.
    */
   get requiredLevel(): number {
     return this.#requiredStoreLevel;
   }
 
   /**
-   * Raises the directory's format, so that releases without this store level refuse to open it.
-   * They would skip commands in the log, and their state would diverge.
+   * Raises the directory's format version, so that releases that do not support store level `level`
+   * refuse to open it. Those releases would skip unknown commands in the log, and their state would
+   * diverge.
    */
   requireStoreLevel(level: number): void {
     if (level <= this.#requiredStoreLevel) return;
@@ -214,8 +218,8 @@ export class SqliteStorage implements Storage {
   }
 
   /**
-   * `full` means that a write ran out of disk space and is retried every 500 ms. Stored data
-   * remains readable.
+   * `full` means that a write ran out of disk space or quota (`isOfRoom`), and is retried every 500
+   * ms. Stored data remains readable.
    */
   state(): "ok" | "full" {
     return this.#isFull || this.#snapshotDisk.shortage?.isOfRoom === true ? "full" : "ok";

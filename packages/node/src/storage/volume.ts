@@ -8,24 +8,26 @@ import type { FileSnapshotStore } from "./snapshot/snapshot-store.ts";
 import { isOutOfSpace } from "./failures/storage-error.ts";
 
 /**
- * Size of the file that reserves disk space: enough to restart, to log a delete, and to write a
- * small snapshot.
+ * The size of the reserve file: a filler file that the node deletes when the disk is nearly full,
+ * to regain some space. This size is enough to restart, to append a delete to the log, and to write
+ * a small snapshot.
  */
 export const RESERVE_BYTES: number = 16 * 1024 * 1024;
 const RESERVE_WRITE_BLOCK_BYTES = 256 * 1024;
 /**
- * A second reserve file, used if the log and the snapshots are on different file systems. It is
- * named like an unfinished database file, so that the node deletes it at startup.
+ * A second reserve file, on the log's file system. It is used if the snapshots are on a different
+ * file system. The node deletes temporary database files at startup, and this name matches their
+ * pattern so that the file is deleted too.
  */
 const LOG_RESERVE_FILE = `${DATABASE_FILE}${UNFINISHED_SUFFIX}${RESERVE_FILE}`;
 /**
- * The log gets a reserve only with this much free space, so that the reserve does not itself cause
- * a shortage.
+ * The second reserve file is created only if the log's file system has more than this much free
+ * space, so that the file does not itself fill the disk.
  */
 const LOG_RESERVE_MIN_FREE_BYTES = 3 * RESERVE_BYTES;
 const BTRFS_TYPE = 0x9123683e;
 
-/** The space on the file system of the snapshots. */
+/** The total and free space of the file system that holds the snapshots. */
 export interface VolumeSpace {
   readonly totalBytes: number;
   readonly freeBytes: number;
@@ -35,13 +37,18 @@ export interface VolumeSpace {
   readonly logFreeBytes?: number;
 }
 
-/** The file systems that a data directory is on: `snapshots/` may be a link or a mount. */
+/**
+ * Measures and frees the disk space of a data directory. The directory can span two file systems,
+ * because `snapshots/` may be a symbolic link or a mount point.
+ */
 export interface Volume {
   /** Calls `done` with the space, or with null if no file system reports its size. */
   measure(done: (space: VolumeSpace | null) => void): void;
   /**
-   * Begins to free disk space: the log's unused pages, replaced or lost snapshot files, and a
-   * partly received snapshot whose transfer has stopped.
+   * Starts freeing the disk space held by:
+   * - unused pages of the log's database
+   * - snapshot files that were superseded, or that are still open after being deleted or damaged
+   * - a partly received snapshot whose transfer has stopped
    */
   reclaim(): void;
   /**
@@ -112,7 +119,10 @@ export class DataVolume implements Volume {
     });
   }
 
-  /** The reserve may have been deleted, so the next {@link setReserve} must not rely on it. */
+  /**
+   * Call this if something else may have deleted the reserve file. The next {@link setReserve} then
+   * does its work instead of trusting the cached state.
+   */
   markReserveUnknown(): void {
     this.#hasReserve = null;
   }
@@ -146,14 +156,18 @@ export class DataVolume implements Volume {
   }
 }
 
-/** Yields infinite sizes if the file system reports none, and null if `path` cannot be examined. */
+/**
+ * Measures the file system that holds `path`. The sizes are Infinity if the file system does not
+ * report them. Returns null if `path` cannot be examined.
+ */
 async function measureFileSystem(
   path: string,
 ): Promise<{ id: string; totalBytes: number; freeBytes: number } | null> {
   const found = await Promise.all([stat(path), statfs(path)]).catch(() => null);
   if (found === null) return null;
   const [{ dev }, { type, blocks, bavail, bsize }] = found;
-  // The subvolumes of one btrfs have their own device numbers, but share its space.
+  // The subvolumes of a btrfs file system have different device numbers, but share the same space.
+  // So identify a btrfs file system by its block count instead.
   const id = type === BTRFS_TYPE ? `btrfs of ${blocks}` : String(dev);
   if (blocks === 0) return { id, totalBytes: Infinity, freeBytes: Infinity };
   return { id, totalBytes: blocks * bsize, freeBytes: bavail * bsize };

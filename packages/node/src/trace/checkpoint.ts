@@ -11,8 +11,9 @@ export interface SavedCheckpoint {
   /** The terms of the entries, run-length encoded. */
   readonly terms: readonly TermRun[];
   /**
-   * One little-endian 32-bit integer per entry, which encodes its kind and length (see
-   * `contentOf`). The array is deflated and base64-encoded.
+   * The kind and data length of each entry, as one little-endian 32-bit integer: `length` for a
+   * command, and `-1 - length` for a no-op (see `contentOf`). The array is deflated and
+   * base64-encoded.
    */
   readonly contents: string;
   /** The index and the encoded content of each configuration entry. */
@@ -20,8 +21,9 @@ export interface SavedCheckpoint {
 }
 
 /**
- * The state of a Raft core at one moment, from which a trace can be replayed. Of each log entry, it
- * keeps only the term, kind and length. Configuration entries are kept in full.
+ * The state of a Raft core at one moment, from which a recorded trace can be replayed. A checkpoint
+ * keeps configuration entries in full. For all other log entries, it keeps only the term, kind and
+ * length.
  */
 export class Checkpoint {
   readonly #coreStateJson: string;

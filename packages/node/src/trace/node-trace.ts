@@ -15,7 +15,11 @@ import { assert } from "../raft/index.ts";
 import { Checkpoint, type SavedCheckpoint } from "./checkpoint.ts";
 import { TracedCore, type TraceSink } from "./traced-core.ts";
 
-/** One page of a trace, in the form in which a recording file stores it: as one JSON line. */
+/**
+ * A trace records the Raft core's inputs and outputs as rows, each an array of values. The trace is
+ * read in pages of consecutive rows. This type is one page, which a recording file stores as one
+ * line of JSON.
+ */
 export interface TraceLine {
   readonly kind: "trace";
   readonly version: number;
@@ -29,8 +33,9 @@ export interface TraceLine {
 }
 
 /**
- * A stretch of the trace. It starts with a checkpoint of the Raft core's state, so it can be
- * replayed on its own. Its rows are stored in one flat array of values, called cells.
+ * A contiguous part of the trace. It starts with a checkpoint of the Raft core's state, so it can
+ * be replayed on its own. Its rows are concatenated into one flat array, with `END` after each row.
+ * Each element of that array is called a cell.
  */
 interface Segment {
   /** The number of cells in all earlier segments. */
@@ -105,7 +110,10 @@ export class NodeTrace implements TraceSink {
     this.#ticks += 1;
   }
 
-  /** Called after an idle node has woken up, and recorded all the ticks that it slept through. */
+  /**
+   * An idle node sleeps through its ticks, and records them when it wakes up. This method is called
+   * after that, to record the current time.
+   */
   afterQuietTicks(): void {
     this.#writeTime(this.#options.wallMs());
     this.#ticks = 0;
@@ -240,8 +248,8 @@ export class NodeTrace implements TraceSink {
 }
 
 /**
- * Whether an input row begins at `at`. Pages end only there, so that an input is never separated
- * from its effects.
+ * Whether the cell at index `at` starts a row for an input to the core. Pages end only before such
+ * rows, so that an input and the outputs that it caused stay on one page.
  */
 function beginsInput(cells: Cells, at: number): boolean {
   return cells[at - 1] === END && !isEffect(cells[at]);

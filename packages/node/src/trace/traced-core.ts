@@ -16,9 +16,9 @@ import type {
 import { RaftCore } from "../raft/index.ts";
 
 /**
- * Receives the trace of a Raft core. A trace is a sequence of rows, such as `"peerDown", "n2"`.
- * Each value in a row is called a cell. The cells are appended to one flat array, with `END` after
- * each row.
+ * Receives the trace of a Raft core: a record of its inputs and outputs, for later replay. Each
+ * event is a row of values, such as `"peerDown", "n2"`. The values of all rows are appended to the
+ * flat array `cells`, with `END` after each row.
  */
 export interface TraceSink {
   readonly cells: Cells;
@@ -33,8 +33,8 @@ export interface TraceSink {
   /** Called when the core has entered a new term, or has become the leader. */
   onElection?(): void;
   /**
-   * Called after a batch of quiet ticks was recorded. Quiet ticks are those that an idle node
-   * sleeps through, and passes to the core later.
+   * An idle node sleeps instead of ticking, and later passes the missed ticks ("quiet ticks") to
+   * the core in one batch. This is called after such a batch was recorded.
    */
   afterQuietTicks?(): void;
 }
@@ -137,7 +137,10 @@ export class TracedCore extends RaftCore {
     return this.#recordResult(super.changeMembers(target, options));
   }
 
-  /** Proposes the origin, which is the log's record of the cluster's unique id and initial members. */
+  /**
+   * Proposes the log entry that records the cluster's unique id and initial members. That record is
+   * called the cluster's origin.
+   */
   override mintOrigin(origin: Origin): ChangeResult {
     this.#sink.beforeInput?.();
     this.#sink.cells.push("mintOrigin", JSON.stringify(origin), END);
@@ -194,6 +197,7 @@ export class TracedCore extends RaftCore {
     return output;
   }
 
+  /** Returns the final batch to persist during a graceful shutdown, or null if everything is stored. */
   override takeLastBatch(): PersistBatch | null {
     this.#sink.cells.push("takeLastBatch", END);
     const batch = super.takeLastBatch();
@@ -258,6 +262,10 @@ function writeOutput(cells: Cells, output: Output): void {
   }
 }
 
+/**
+ * Records a batch to be persisted. `clearsVoteFloor` lifts the restriction on voting that applies
+ * after a node has lost entries to corruption.
+ */
 function writeBatch(cells: Cells, batch: PersistBatch): void {
   const { sequence, hardState, snapshot, clearsVoteFloor } = batch;
   const hasOnlyEntries =

@@ -31,7 +31,11 @@ export class AddressCandidates {
     this.#addressToTryFirst = givenAddresses.configured;
   }
 
-  /** The address at which the peer should be reachable; null if none is known. */
+  /**
+   * The address at which the peer is expected: the configured one, or else the advertised one, or
+   * else the one from the startup options. Null if none is known. It need not be the address that
+   * is dialed first.
+   */
   get preferred(): string | null {
     return this.#givenAddresses.configured ?? this.#advertised ?? this.#givenAddresses.startup;
   }
@@ -43,9 +47,9 @@ export class AddressCandidates {
   }
 
   /**
-   * Whether `address` is where the peer is believed to listen: where it was last reached, or else
-   * the preferred address. Only at that address does a closed port mean that the peer's process has
-   * exited.
+   * Whether the peer is believed to listen at `address`. That is true of the address where the peer
+   * was last reached, or of {@link preferred} if it was never reached. A refused connection there
+   * means that the peer's process has exited. Any other candidate may simply be a wrong address.
    */
   isPrimary(address: string): boolean {
     return address === (this.#lastReachedAddress ?? this.preferred);

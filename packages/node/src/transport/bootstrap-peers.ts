@@ -8,9 +8,11 @@ const KNOWN_PEERS_MAX = 24;
 
 /**
  * Keeps the nodes of two new clusters from mixing while they bootstrap.
- * At first, members know each other only by id and address. If an address is wrong, "n2" may be one
- * node to n1 and a different node to n3. Each connection looks correct, but n1 and n3 could then
- * both win a majority (Raft §5.2).
+ *
+ * At first, members know each other only by id and address. If an address is wrong, n1 and n3 may
+ * reach two different servers that are both named n2. Each connection looks correct, but n1 and n3
+ * could then both win a majority (Raft §5.2).
+ *
  * Every data directory has a unique id, called its incarnation. Members tell each other which
  * incarnation they know for each node id, and two nodes that disagree reject each other. This is
  * needed only until the cluster has committed a unique id for itself.
@@ -21,8 +23,9 @@ export class BootstrapPeers {
   readonly #onNewPeer: () => void;
 
   /**
-   * `self` is this node, one of the cluster's initial members. `onNewPeer` is called when this node
-   * learns of another, so that the caller can tell the other members.
+   * `self` is this node, which is a founder: one of the cluster's initial members. `onNewPeer` is
+   * called when this node learns another node's incarnation, so that the caller can tell the other
+   * members.
    */
   constructor(self: Founder, onNewPeer: () => void) {
     this.#selfId = self.id;
@@ -30,7 +33,7 @@ export class BootstrapPeers {
     this.#onNewPeer = onNewPeer;
   }
 
-  /** The list to send in a Hello. */
+  /** The id and incarnation of each known node, for the `acquaintances` field of a Hello message. */
   get knownNodes(): readonly Founder[] {
     return [...this.#incarnationById]
       .toSorted(([a], [b]) => (a < b ? -1 : 1))
@@ -65,7 +68,7 @@ export class BootstrapPeers {
     };
   }
 
-  /** Adds the nodes known to the sender of `hello`, which belongs to this cluster. */
+  /** Records the nodes listed in a Hello message. Its sender must belong to this cluster. */
   learn({ acquaintances = [] }: Hello): void {
     const sizeBefore = this.#incarnationById.size;
     for (const { id, incarnation } of acquaintances) {

@@ -5,9 +5,16 @@ import { ConnectionError } from "@quorate/wire/net";
 /** A peer lists this capability in its Hello (handshake message) if the connection is for snapshots. */
 export const SNAPSHOT_CONNECTION_CAPABILITY = "bulk";
 
-/** The connections that peers dialed: per peer, one for messages and one for snapshots. */
+/**
+ * The connections that peers have opened to this node. Each peer has at most one for messages and
+ * one for snapshots.
+ */
 export class InboundConnections {
   readonly #connections = new Map<string, Connection>();
+  /**
+   * For each inbound connection, how many rounds of dialing its peer have failed since the
+   * connection opened. In one round, this node tries each of the peer's addresses once.
+   */
   readonly #failedDialRounds = new WeakMap<Connection, number>();
 
   /**
@@ -50,10 +57,10 @@ export class InboundConnections {
   }
 
   /**
-   * Records that a round of attempts to dial `id` has failed. Returns true if this is the second
-   * failed round while one inbound connection from `id` has stayed open. That connection shows that
-   * the peer is up, so our address for it is probably wrong. One failed round proves nothing,
-   * because it may have begun before a partition healed.
+   * Records that this node could not reach the peer `id` at any of its addresses. Returns true on
+   * the second such failure while the same inbound connection from the peer stays open. That
+   * connection shows that the peer is up, so the addresses are probably wrong. One failure proves
+   * nothing, because the dialing may have begun before a partition healed.
    */
   noteDialRoundFailed(id: NodeId): boolean {
     const failedRoundCounts = this.connectionsFrom(id).map((connection) => {
@@ -65,8 +72,9 @@ export class InboundConnections {
   }
 
   /**
-   * Records that `id` was dialed successfully, so our address for it is right. The inbound
-   * connections that are open now can no longer make {@link noteDialRoundFailed} return true.
+   * Records that this node reached the peer `id`, which proves that the address is right.
+   * {@link noteDialRoundFailed} then ignores failures until the peer opens a new inbound
+   * connection.
    */
   noteDialSucceeded(id: NodeId): void {
     for (const connection of this.connectionsFrom(id)) {

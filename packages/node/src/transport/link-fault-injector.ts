@@ -21,7 +21,7 @@ export class LinkFaultInjector {
   readonly #defaultDelayMs: number;
   #rules: readonly LinkFault[] = [];
   readonly #rulesByLink = new Map<string, LinkFault & { readonly jitterMs?: number }>();
-  /** Only for links that have delayed messages. */
+  /** The delayed messages, by link. A link without delayed messages has no entry. */
   readonly #queues = new Map<string, Queue>();
 
   /** @param delayMs the delay of the links that have no rule. */

@@ -27,10 +27,10 @@ export interface AdmissionContext {
   members(): KnownMembers;
   addressOf(id: NodeId): string | null;
   /**
-   * The boot of peer `id` that was last admitted, or null if there is none.
-   * The record under this node's own id is a special case, because a node never admits itself. Its
-   * `incarnation` field stores the origin of the cluster that this node joined. An origin is the
-   * unique id that a cluster gets when it is created, restored or recovered.
+   * The last admitted boot of peer `id`, or null if there is none.
+   *
+   * A node never admits itself, so the record under its own id is reused for another purpose. That
+   * record's `incarnation` field stores {@link Admission.joinedOriginId}.
    */
   storedBootOf(id: NodeId): PeerBoot | null;
   /** The nodes known during bootstrap; null afterwards. */
@@ -45,9 +45,14 @@ export interface AdmissionContext {
 }
 
 /**
- * Validates the Hello of every connection: it must be meant for this cluster and node, and a peer
- * must be a member with its original data directory. A wiped, restored or copied directory under an
- * existing id could vote twice in a term (Diss. §3.8).
+ * Decides whether to admit a connection, based on its handshake message (the Hello). The Hello must
+ * be meant for this cluster and node. A peer must also be a member with its original data
+ * directory: a wiped, restored or copied directory under an existing id could vote twice in a term
+ * (Diss. §3.8).
+ *
+ * Two clusters with different histories can have the same cluster id. So a cluster also gets a
+ * unique id, its origin, whenever it is bootstrapped, restored or recovered. Peers compare their
+ * origins too.
  */
 export class Admission {
   readonly #context: AdmissionContext;
@@ -58,7 +63,7 @@ export class Admission {
     this.#context = context;
   }
 
-  /** Returns a rejection, or null once `hello` is accepted and the peer's record is durable. */
+  /** Returns a refusal, or null once `hello` is accepted and the peer's boot is durably recorded. */
   check(hello: Hello): HelloRefused | null | Promise<HelloRefused | null> {
     const refusal = this.#checkTarget(hello);
     if (refusal !== null || hello.role !== "peer") return refusal;
@@ -69,19 +74,21 @@ export class Admission {
 
   /**
    * The origin of the cluster that this node joined; null for an initial member. A joining node
-   * receives the log from the beginning, but only a later entry records the origin. Until that
-   * entry arrives, the node's log looks like that of a separately bootstrapped cluster. So this
-   * value is stored outside the log.
+   * receives the log from the beginning, and the first entries do not name the origin. Until the
+   * entry that does has arrived, the node could be mistaken for a member of a separately
+   * bootstrapped cluster. So the origin is also stored outside the log.
    */
   get joinedOriginId(): OriginId | null {
     return this.lastBootOf(this.#context.nodeId)?.incarnation ?? null;
   }
 
   /**
-   * This node's lineage: its cluster's origin, and the earlier origins that this cluster has
-   * replaced through a restore or recovery. The origin is included even if this node does not know
-   * it to be committed. That is safe: if another cluster claims to replace this origin, then it
-   * must have been committed.
+   * This node's lineage: its cluster's origin, and the origins of the earlier clusters that this
+   * one has replaced through a restore or recovery.
+   *
+   * This node may not know yet whether the log entry with its origin is committed. Using the origin
+   * is safe anyway: another cluster can claim to have replaced that origin only if the entry was
+   * committed.
    */
   get lineage(): OwnLineage {
     const { origin, configuration } = this.#context.members();
@@ -204,8 +211,9 @@ export class Admission {
       hello,
       hello.advertiseAddress === this.#context.addressOf(from),
     );
-    // If the peer's Hello identifies another cluster, report that instead of `notMember`, whose
-    // advice to add the peer would not help.
+    // A Hello identifies the peer's cluster by its origin, or by the nodes that the peer knows
+    // (`acquaintances`). If that is another cluster, say so. A `notMember` refusal would advise
+    // adding the peer, which would not help.
     const helloIdentifiesCluster = hello.origin !== undefined || hello.acquaintances !== undefined;
     if (lineageRefusal !== null && helloIdentifiesCluster) return lineageRefusal;
     return this.#checkInConfiguration(hello) ?? lineageRefusal;

@@ -20,7 +20,10 @@ export interface PeerLinkEvents {
    * the peer's port closed.
    */
   onDown(isPortClosed: boolean): void;
-  /** Called after each round of dials in which every address of the peer failed. */
+  /**
+   * Called when every known address of the peer has been dialed once, and all those dials have
+   * failed. One such pass over the addresses is called a round.
+   */
   onDialRoundFailed(): void;
   /**
    * A dial failed for a reason other than a rejected handshake. Each distinct error is reported
@@ -46,9 +49,12 @@ export interface PeerLinkOptions {
   readonly peer: NodeId;
   /** The addresses at which the peer may be reachable. Shared by all links to the peer. */
   readonly addressCandidates: AddressCandidates;
-  /** Builds the Hello for each new connection. */
+  /** Builds this node's handshake message, the Hello, for each new connection. */
   readonly hello: () => Hello;
-  /** The identity of the peer process that was last admitted; null if the peer has never connected. */
+  /**
+   * Identifies the peer process whose connection this node last accepted. Null if the peer has
+   * never connected.
+   */
   readonly currentPeerBoot: () => PeerBoot | null;
   /** Validates the Hello that the dialed node replied with. */
   readonly validate: (hello: Hello) => HelloRefused | null;
@@ -92,7 +98,10 @@ export class PeerLink {
   #quickRedials = 0;
   /** The link is reconnecting only to repeat its handshake, so no events are emitted for it. */
   #isRepeatingHandshake = false;
-  /** The connection was lost, and no dial has succeeded or found the port closed since. */
+  /**
+   * True after the connection is lost, until a redial either succeeds or finds the peer's port
+   * closed.
+   */
   #isLossUnresolved = false;
   /** The latest handshake rejection, until a connection succeeds. */
   #refusal: HelloRefused | null = null;
@@ -133,7 +142,10 @@ export class PeerLink {
     return this.#connection?.remoteHello ?? null;
   }
 
-  /** Whether bulk data is in flight, or is waiting for the dial in progress. */
+  /**
+   * Whether a large transfer, such as a snapshot, has data in flight or waiting for the dial in
+   * progress.
+   */
   get hasPendingBulkData(): boolean {
     return this.#connection?.isDelivering ?? this.#heldMessages.length > 0;
   }
@@ -177,9 +189,9 @@ export class PeerLink {
   }
 
   /**
-   * Called when an inbound connection from the peer was admitted. `isNewAddress` says whether the
-   * peer advertised an address that has not been tried. If this link is still connected to an
-   * earlier process of the peer, that connection is closed.
+   * Called when this node has accepted an inbound connection from the peer. `isNewAddress` says
+   * whether the peer advertised an address that has not been tried. If this link is still connected
+   * to an earlier process of the peer, that connection is closed.
    */
   onAdmitted(isNewAddress: boolean): void {
     const connection = this.#connection;
@@ -212,6 +224,7 @@ export class PeerLink {
     this.#connection?.flush();
   }
 
+  /** Fault injection: makes the current connection drop all messages in the given directions. */
   setCut(cutDirections: CutDirections): void {
     this.#connection?.lose(cutDirections);
   }
@@ -284,16 +297,17 @@ export class PeerLink {
       (error: unknown) => {
         if (!(error instanceof ConnectionError)) throw error;
         if (error.refusal !== null && isRefusedAsCopy(error.refusal)) {
-          // The peer has banned this node for running on a copied data directory. The ban does not
-          // apply if the two nodes' histories have diverged. To compare histories, the peer uses
-          // `epochs` in our Hello: a list of random ids, which successive leaders have committed.
-          // If that list has changed during the dial, redial with the new list.
+          // The peer says that this node runs on a copied data directory, and must stop taking part
+          // in Raft. That rejection is valid only if the two nodes' logs have not diverged. The
+          // peer checks this using `epochs` in this node's Hello: a list of random ids that
+          // successive leaders have committed. If the list changed during the dial, the peer
+          // checked an outdated list, so dial again.
           if (sentHello.epochs?.at(-1)?.id !== hello().epochs?.at(-1)?.id) {
             if (this.#dialAttempt === attempt) this.dialNow();
             return;
           }
-          // Report the ban at once: by the end of the round of dials, another refusal or a success
-          // may have replaced it.
+          // Report this rejection now, not at the end of the round. By then, the result of dialing
+          // another address may have replaced it.
           this.#recordAndReportRefusal(error.refusal);
         }
         if (this.#dialAttempt === attempt) this.#onDialFailed(error, address);
@@ -401,7 +415,10 @@ export class PeerLink {
     return isSameServer(remoteHello, this.#options.currentPeerBoot());
   }
 
-  /** A handshake needs both directions, so a dial on a cut link could only time out. */
+  /**
+   * Whether an injected fault cuts either direction of the link. A handshake needs both directions,
+   * so a dial would then only time out.
+   */
   #isCut(): boolean {
     const { sending, receiving } = this.#options.cutDirections();
     return sending || receiving;

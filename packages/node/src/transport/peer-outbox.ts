@@ -49,7 +49,10 @@ export class PeerOutbox {
     this.#queuedBytes += frameBytes;
   }
 
-  /** Queued entries are superseded in a later term, or once the leader rewinds to retransmit them. */
+  /**
+   * Whether `message` makes the queued entries obsolete. It does if it has a later term, or if the
+   * leader has gone back to an earlier index to send those entries again.
+   */
   #isQueueSupersededBy(message: RaftMessage): boolean {
     const last = this.#queuedAppends.at(-1);
     if (last === undefined) return false;
@@ -67,10 +70,10 @@ export class PeerOutbox {
 }
 
 /**
- * Rewrites a heartbeat that overtakes the queued message `next`. The new heartbeat refers to the
- * entry just before the entries of `next`. The original refers to entries that the follower has not
- * received yet. The follower would reject that heartbeat, and the leader would send the entries
- * again (Raft §5.3).
+ * Adjusts a heartbeat that will be sent ahead of the queued message `next`. The heartbeat's
+ * `prevLogIndex` refers to a queued entry, which the follower has not received yet. The follower
+ * would reject the heartbeat, and the leader would send the entries again (Raft §5.3). So the
+ * returned heartbeat uses the `prevLogIndex` and `prevLogTerm` of `next`.
  */
 function heartbeatBefore(next: QueuedAppend, heartbeat: AppendEntries): AppendEntries {
   return { ...heartbeat, prevLogIndex: next.prevLogIndex, prevLogTerm: next.prevLogTerm };

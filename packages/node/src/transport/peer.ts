@@ -14,7 +14,10 @@ export interface PeerOptions extends Omit<
   readonly helloTo: (peer: NodeId, bulk: boolean) => Hello;
 }
 
-/** Queue limit of the snapshot connection. Only a few chunks are ever in flight. */
+/**
+ * Queue limit of the bulk connection, which carries snapshots. Only a few chunks are ever in
+ * flight.
+ */
 const BULK_QUEUE_MAX_BYTES = 4 * 1024 * 1024;
 
 /** The snapshot connection emits no events: the message connection reports the peer's state. */
@@ -39,8 +42,8 @@ export class Peer {
   readonly #options: PeerOptions;
   readonly #addressCandidates: AddressCandidates;
   /**
-   * The identity that the peer's process sent on the last inbound connection that this node
-   * accepted. Null if the peer has never connected.
+   * Identifies the run ("boot") of the peer's process from which this node last accepted a
+   * connection. Null if the peer has never connected.
    */
   #lastAdmittedIdentity: PeerBoot | null = null;
   #snapshotLink: PeerLink | null = null;

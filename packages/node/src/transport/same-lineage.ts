@@ -18,8 +18,8 @@ import {
 } from "@quorate/wire";
 
 /**
- * What a node knows about its own log, for comparing its lineage with a peer's. Two logs have the
- * same lineage if they descend from the same bootstrap or restore.
+ * What a node knows about its own log. The handshake uses these facts to check that a peer's log
+ * descends from the same bootstrap or restore. Two such logs are said to have the same lineage.
  */
 export interface OwnLog {
   readonly clusterId: ClusterId;
@@ -28,8 +28,9 @@ export interface OwnLog {
   /** Whether the configuration is committed. Until then its removals are not final. */
   readonly isConfigurationCommitted: boolean;
   /**
-   * The record that identifies the lineage: a unique id and the initial members (`founders`). A
-   * leader writes it to the log. Null until it is known to be committed.
+   * A record that a leader writes to the log once after the bootstrap or restore. It holds a unique
+   * id, which peers compare, and the initial members (`founders`). Null until the record is known
+   * to be committed.
    */
   readonly origin: Origin | null;
   /**
@@ -39,11 +40,11 @@ export interface OwnLog {
   readonly joinedOriginId: OriginId | null;
   /** The node has no log entries and no snapshot. */
   readonly isEmpty: boolean;
-  /** False while entries that were lost to corruption have not been replicated again. */
+  /** False if corruption has destroyed log entries, until the leader has sent those entries again. */
   readonly hasIntactLog: boolean;
   /**
-   * The store's feature level, which determines the commands that its log may contain. Absent if it
-   * is below 3.
+   * The store's data format version, which determines the commands that its log may contain. Absent
+   * if it is below 3.
    */
   readonly level?: number;
 }
@@ -73,8 +74,8 @@ export function checkLineage(
 }
 
 /**
- * Rejects a peer whose version does not support the store's feature level: it would skip commands
- * in the log, and diverge.
+ * Rejects a peer whose release does not support the store's data format version (`level`). That
+ * peer would skip commands in the log, and diverge.
  */
 function checkVersion(
   { nodeId, level = 1 }: Pick<OwnLog, "nodeId" | "level">,
@@ -132,8 +133,8 @@ export function checkNewMember(
 ): string | null {
   const { clusterId, configuration, origin } = localLog;
   const { from, softwareVersion } = hello;
-  // The server is already a member, and is only changing its address. Its identity is checked
-  // elsewhere, by its incarnation, which is the id of its data directory.
+  // The server is already a member, and is only changing its address. Other code verifies its
+  // identity, using the id of its data directory (`incarnation`).
   if (membersIn(configuration).includes(from)) return null;
   const isSameLineage = origin !== null && hello.origin === origin.id;
   if (!isSameLineage && (hello.isEmpty !== true || hello.origin !== undefined)) {

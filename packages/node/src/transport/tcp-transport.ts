@@ -41,7 +41,10 @@ export interface MessageFilter {
 export interface TcpTransportOptions {
   /** The other members that are known at startup. */
   readonly peers: readonly PeerAddress[];
-  /** Builds the Hello for each new connection. `bulk` is true if the connection carries snapshots. */
+  /**
+   * Builds the handshake message (Hello) for a new connection. `bulk` is true if the connection
+   * carries snapshots.
+   */
   readonly helloTo: (peer: NodeId, bulk: boolean) => Hello;
   /** Default: plaintext, on `stack`. */
   readonly dialer?: Dialer;
@@ -56,9 +59,9 @@ export interface TcpTransportOptions {
    */
   readonly onRefused: (peer: NodeId, refusal: HelloRefused, byPeer: boolean) => void;
   /**
-   * A peer was reached at `address` instead of `expected`, its configured address. If `address` is
-   * null, the peer connects to this node but cannot be reached at any address; that is reported
-   * once per inbound connection.
+   * Called when a peer is reached at `address` instead of `expected`, its configured address. A
+   * null `address` means that the peer can dial this node, but this node cannot dial the peer. That
+   * case is reported once per inbound connection.
    */
   readonly onElsewhere?: (peer: NodeId, address: string | null, expected: string) => void;
   /** A dial failed. Each distinct failure is reported once until the peer is connected again. */
@@ -206,7 +209,10 @@ export class TcpTransport implements Transport {
     else this.#faults.apply(to, "to", () => this.#peers.get(to)?.messageLink.send(message));
   }
 
-  /** Uses a separate bounded queue, and drops the message if that is full. */
+  /**
+   * Sends snapshot data. It has its own bounded queue, and the message is dropped if that queue is
+   * full.
+   */
   sendBulk(to: NodeId, original: RaftMessage): void {
     const message = this.#filterOutbound(original, to);
     if (message === null) return;
@@ -214,6 +220,7 @@ export class TcpTransport implements Transport {
     else this.#faults.apply(to, "to", () => this.#peers.get(to)?.sendBulk(message));
   }
 
+  /** Whether bulk data for `to` is still on its way. */
   isDelivering(to: NodeId): boolean {
     return this.#peers.get(to)?.links.some((link) => link.hasPendingBulkData) === true;
   }
@@ -264,7 +271,8 @@ export class TcpTransport implements Transport {
       onMessage: (message) => {
         if (this.#inbound.isCurrent(connection)) this.#receive(id, connection, message);
       },
-      // One batch per event loop iteration, for all peers together: see #scheduleBatchEnd.
+      // Ignore the end of one connection's batch of messages. `#scheduleBatchEnd` instead reports a
+      // single batch for all peers in each event loop iteration.
       onBatchEnd: () => undefined,
       onClose: () => {
         this.#inbound.remove(connection);
@@ -308,7 +316,10 @@ export class TcpTransport implements Transport {
     return this.#inbound.connectionsFrom(id).filter(({ isOpen }) => isOpen);
   }
 
-  /** Whether every member has been reached, or has been dialed in vain at all its addresses. */
+  /**
+   * Whether the first dial to every member has finished: it either succeeded, or failed at all of
+   * the member's addresses.
+   */
   get hasTriedAll(): boolean {
     return [...this.#members].every(
       (id) => this.#peers.get(id)?.messageLink.hasFinishedFirstDial !== false,
@@ -316,10 +327,13 @@ export class TcpTransport implements Transport {
   }
 
   /**
-   * The state of the link to `id`, including any handshake refusal. A node is banned from Raft if
-   * it runs on a copied or outdated data directory. Refusals caused by the peer's own ban are left
-   * out, because the peer's status reports that ban.
-   * @param ownBan The refusal that banned this node, if any. It replaces the link's refusal.
+   * The state of the link to `id`, including any handshake refusal.
+   *
+   * A node that runs on a copied or outdated data directory is banned from Raft, and refuses
+   * handshakes. A refusal from a banned peer is left out here, because the peer's own status
+   * reports the problem.
+   * @param ownBan If this node is banned, the refusal that told it so. It is reported instead of
+   * the link's refusal.
    */
   contact(id: NodeId, ownBan: HelloRefused | null = null): PeerContact {
     const link = this.#peers.get(id)?.messageLink;
@@ -350,6 +364,7 @@ export class TcpTransport implements Transport {
     return { sending: this.#faults.isCut(peer, "to"), receiving };
   }
 
+  /** Makes the connection drop messages in each direction that an injected fault has cut. */
   #applyCuts(connection: Connection): void {
     connection.lose(this.#cutDirections(connection.remoteHello.from));
   }
@@ -436,9 +451,8 @@ export class TcpTransport implements Transport {
     if (this.#closed) return;
     this.#lastContactMs.set(id, this.#options.clock.nowMs());
     if (this.#options.filter?.admits(id, message) === false) return;
-    // Both `onMessage` and `onBatchEnd` can make the Raft driver run a step. `onMessage` only
-    // schedules its step. Scheduling `onBatchEnd` ahead of that step lets a single step serve both
-    // calls.
+    // The order matters. `onMessage` schedules a step of the Raft driver, and `onBatchEnd` runs a
+    // step too. If `onBatchEnd` is scheduled first, the driver needs only one step for both.
     this.#scheduleBatchEnd();
     handlers.onMessage(id, message);
   }

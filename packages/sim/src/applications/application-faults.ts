@@ -11,9 +11,12 @@ import { FaultPhase } from "../machine/testbed.ts";
 const FAULT_INTERVAL_MEAN_MS = 500;
 /** Long enough for a 2 s lease to expire occasionally. */
 const FAULT_DURATION_MEAN_MS = 1200;
-/** Mean interval between the operator's actions. */
+/** The mean interval between the simulated operator's actions, such as a backup, restore or rebuild. */
 const OPERATOR_INTERVAL_MEAN_MS = 2500;
-/** The minimum length of an outage, chosen to exceed a lease's 2 s TTL. */
+/**
+ * The minimum length of an outage, in which the whole cluster commits nothing. Chosen to exceed a
+ * lease's 2 s TTL.
+ */
 const OUTAGE_MIN_MS = 2500;
 /**
  * The time allowed for one disk rollback, in which the cluster restarts from earlier copies of its
@@ -25,16 +28,20 @@ const ROLLBACK_MS = 2500;
 export interface FaultTargets {
   readonly cluster: Deployment;
   /**
-   * Every simulated cluster. A fault may start a foreign cluster, which is an unrelated cluster at
-   * a member's address. Foreign clusters are appended to this list.
+   * Every simulated cluster. One fault starts an unrelated ("foreign") cluster at a member's
+   * address, and appends that cluster to this list.
    */
   readonly deployments: Deployment[];
+  /** The simulated client programs. */
   readonly programs: readonly SimProgram[];
-  /** The programs that only watch. During a disk rollback, their incoming traffic is always delayed. */
+  /**
+   * The client programs that only watch keys. A disk rollback always delays the traffic to these
+   * programs.
+   */
   readonly watchers?: readonly SimProgram[];
   /**
-   * Called when the cluster is rebuilt or restored, and so starts a new history. If absent, the
-   * cluster is never rebuilt or restored.
+   * Called when the cluster is rebuilt empty, restored from a backup or rolled back to earlier
+   * disks. If this callback is absent, no operator actions are simulated.
    */
   readonly onClusterReplaced?: () => void;
 }
@@ -201,9 +208,10 @@ export class ApplicationFaults {
       this.#testbed.coverage.add("clustersRestored");
       onClusterReplaced();
     } else if (cluster.lineage.firstEpochRevision < Infinity) {
-      // Each new leader logs a random id, called an epoch, and clients compare epochs to detect a
-      // restore. So back up only once the cluster's current history (`lineage`) contains an epoch.
-      // Restoring an earlier backup could go undetected (decision 0017).
+      // Each new leader writes a random id, called an epoch, to the log. Clients detect a restore
+      // by comparing epochs, so they could miss the restore of a backup that has none (decision
+      // 0017). Back up only after the first epoch is written. Until then, `firstEpochRevision` is
+      // Infinity.
       this.#backups.push(cluster.stopAndBackUp());
     }
     this.#startAll();
@@ -222,7 +230,8 @@ export class ApplicationFaults {
    */
   #rollBack(onClusterReplaced: () => void): void {
     const { cluster, programs, watchers = [] } = this.#targets;
-    // Before the first epoch, a client cannot always detect a rollback (decision 0017).
+    // Skip the rollback if no leader has logged an epoch yet, because clients need epochs to detect
+    // a rollback reliably (decision 0017).
     if (cluster.lineage.firstEpochRevision === Infinity) return;
     const delayedPrograms = programs.filter(
       (program) => watchers.includes(program) || this.#random.chance(0.3),
@@ -254,8 +263,8 @@ export class ApplicationFaults {
   }
 
   /**
-   * The programs ask every node for its status, and so connect to nodes that they would not
-   * otherwise use yet.
+   * Makes each program ask every node for its status. The purpose is to open connections to nodes
+   * that the program would not otherwise use yet.
    */
   #queryAllStatuses(programs: readonly SimProgram[]): void {
     for (const program of programs) {

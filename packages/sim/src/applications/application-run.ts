@@ -40,8 +40,12 @@ const LOCK_ACQUISITIONS_AFTER_FAULTS = 15;
 
 /**
  * Simulates programs that use a cluster through the client library, while the cluster fails, is
- * rebuilt and is restored. A second cluster runs alongside. Then the faults end, and every program
- * must work again without a restart.
+ * rebuilt and is restored. A second cluster, `neighbour`, runs alongside, and clients must not
+ * confuse the two. Then the faults end, and every program must work again without a restart.
+ *
+ * The programs write, query, watch keys, keep local copies of keys (mirrors), register services,
+ * and take locks and semaphore permits. Each ledger records what happened to the commands, locks or
+ * permits, and checks their invariants.
  */
 export async function runApplications(testbed: Testbed, plan: SimulationPlan): Promise<void> {
   testbed.coverage.add("applicationRuns");
@@ -154,10 +158,11 @@ async function checkForeignNode(testbed: Testbed): Promise<void> {
 }
 
 /**
- * Checks that a client can use member lists to distinguish two clusters with the same cluster id.
- * Normally the client compares origin ids instead. An origin id is a unique id that a cluster gets
- * once all its initial members have been up. In other scenarios that happens too quickly to test
- * the member lists. Here one initial member never starts, so the cluster never gets an origin id.
+ * Checks that a client can tell two clusters with the same cluster id apart by their member lists.
+ * Normally the client compares a second, unique id (the origin), which a cluster generates once all
+ * its initial members have started. Other scenarios reach that point too quickly to exercise the
+ * fallback to member lists. Here one initial member never starts, so the cluster never generates
+ * that id.
  */
 async function checkMissingInitialMember(testbed: Testbed): Promise<void> {
   const incompleteCluster = new Deployment(testbed, {

@@ -8,28 +8,28 @@ export function describeChange({ type, kv }: Pick<WatchEvent, "type" | "kv">): s
 }
 
 /**
- * The changes that the nodes of one lineage have applied, by revision. A lineage is a cluster's
- * life until it is rebuilt or restored.
+ * The changes that a simulated cluster's nodes have applied, by revision. Rebuilding or restoring
+ * the cluster starts a new history, which is recorded in a new instance of this class.
  */
 export class AppliedChanges {
-  /** The name of the cluster that this lineage belongs to. */
+  /** The name of the cluster that this history belongs to. */
   readonly clusterName: string;
   revision = 0;
   /**
    * The store's revision when the first epoch was written to the log, or Infinity before that. An
-   * epoch is a random id that a leader logs for its time in office. Clients compare epochs to
-   * detect a restore.
+   * epoch is a random id that a leader writes to the log to identify its period of leadership.
+   * Clients compare epochs to detect a restore.
    */
   firstEpochRevision: number = Infinity;
-  /** When a restore or a rebuild ended this lineage. Infinity until then. */
+  /** When a restore or a rebuild ended this history. Infinity until then. */
   endedAtMs: number = Infinity;
-  /** Element r is the time at which any node first applied a revision after r. */
+  /** For each revision, the time at which any node first applied a newer revision. */
   readonly #outdatedAtMsByRevision: number[] = [];
   readonly #changesByRevision = new Map<number, readonly string[]>();
   /**
-   * The lineage that this one was restored from. Changes that a restore loads as part of a snapshot
+   * The history that this one was restored from. Changes that a restore loads as part of a snapshot
    * are never applied one by one, so they are not recorded here. {@link changesAt} looks them up in
-   * the earlier lineage.
+   * the earlier history.
    */
   readonly #restoredFrom: AppliedChanges | null;
 

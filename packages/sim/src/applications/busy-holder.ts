@@ -13,9 +13,13 @@ const LONG_LOOP_BLOCK_MS = 1100;
 const CONNECT_LIMIT_MS = 30 * LONG_LOOP_BLOCK_MS;
 
 /**
- * Checks a lock holder that repeatedly blocks its event loop. In a healthy cluster, it must keep
- * its lock, even through a failover. It must learn promptly when its key is deleted. When it is cut
- * off, it must give up the lock before its lease expires.
+ * Checks a lock holder that repeatedly blocks its event loop. While the cluster is reachable, the
+ * holder must keep its lock, even through a failover. The holder must learn promptly when its key
+ * is deleted. When partitioned from the cluster, the holder must give up the lock before its lease
+ * expires.
+ *
+ * "Leases Last" (leases end neither early nor late) and "Locks Exclude" (mutual exclusion) are
+ * names of the simulator's invariants.
  */
 export async function checkBusyLockHolder(
   testbed: Testbed,

@@ -3,8 +3,9 @@ import { requireInvariant } from "@quorate/node/internal/model/checkers/invarian
 import type { Execution } from "./sim-application.ts";
 
 /**
- * Compares the members' command executions with each other, and with the replies that clients
- * received.
+ * Checks the simulated application, a replicated state machine whose state is a count and a
+ * checksum of the applied commands. Compares the members' command executions with each other, and
+ * with the replies that clients received.
  */
 export class CommandLedger {
   /**

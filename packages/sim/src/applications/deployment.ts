@@ -33,19 +33,21 @@ export interface DeploymentOptions extends Partial<
 
 /** The data directories of all nodes, copied at one moment. */
 export interface Backup {
-  /** The history of changes of the cluster that was backed up. */
+  /** The changes that the backed-up cluster has applied. */
   readonly lineage: AppliedChanges;
   readonly data: readonly MemberData[];
 }
 
-/** A cluster at fixed addresses, which an operator may rebuild, back up and restore. */
+/**
+ * A simulated cluster at fixed addresses, which an operator may rebuild, back up and restore. A
+ * lineage is one period of the cluster's life: the first begins when the cluster is created, and
+ * each rebuild or restore begins another.
+ */
 export class Deployment {
   readonly hosts: readonly string[];
-  /**
-   * Every history (lineage) that the cluster has had, oldest first. The cluster starts with one
-   * history, and each rebuild or restore begins another.
-   */
+  /** The changes applied during each lineage, oldest lineage first. */
   readonly lineages: AppliedChanges[] = [];
+  /** Called for each put or delete that is recorded in the cluster's history. */
   onChange: (event: WatchEvent) => void = () => undefined;
   readonly #testbed: Testbed;
   readonly #options: DeploymentOptions;
@@ -81,7 +83,10 @@ export class Deployment {
     for (const server of this.#servers) server.start();
   }
 
-  /** Kills all nodes. If `hasPower` is false, their machines lose power too. */
+  /**
+   * Kills the processes of all nodes. If `hasPower` is false, their hosts also suffer a power
+   * failure.
+   */
   stop(hasPower = true): void {
     for (const server of this.#servers) server.crash(hasPower);
   }
@@ -158,7 +163,10 @@ export class Deployment {
     });
   }
 
-  /** Records what one node applies in the current lineage. */
+  /**
+   * Creates the callbacks that record one node's applied changes in the history of the current
+   * lineage.
+   */
   #createRecordingHooks(): Pick<NodeSettings, "createObserver" | "onServing"> {
     const lineage = this.#lineage;
     let lastRecordedRevision = 0;

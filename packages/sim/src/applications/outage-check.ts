@@ -46,9 +46,10 @@ function randomOutagePlan({ random: rootRandom }: Testbed): OutagePlan {
 }
 
 /**
- * Checks that leases survive outages that are longer than their TTLs. It takes a healthy cluster
- * out of service, and brings it back. Registered services must survive, and so must keys whose
- * leases are being renewed. The key of a dead client must expire.
+ * Checks that leases survive outages that are longer than their TTLs. The check takes a healthy
+ * cluster out of service, and brings it back. Registered services must survive, and so must keys
+ * whose leases are being renewed. A key whose lease is never renewed, as if its client had died,
+ * must expire. The simulator names this invariant "Leases Last".
  */
 export async function checkOutages(
   testbed: Testbed,

@@ -6,9 +6,12 @@ import { DATA_PREFIX } from "./sim-writer.ts";
 import { describeChange, type AppliedChanges } from "./applied-changes.ts";
 
 /**
- * Lists the keys that the simulated writers change, and then watches them, like a cache. Each
- * rebuild or restore of the cluster starts a new history, called a lineage. All changes that one
- * watch delivers must come from the same lineage.
+ * A simulated client that behaves like a cache: it lists the keys that the simulated writers
+ * change, and then watches those keys.
+ *
+ * Each rebuild or restore of the cluster starts a new history of changes, called a lineage. An
+ * `AppliedChanges` object records one lineage. This client checks that all changes delivered by one
+ * watch come from the same lineage.
  */
 export class SimCache {
   readonly program: SimProgram;
@@ -59,8 +62,8 @@ export class SimCache {
       const matchingLineages = this.#deployment.lineages.filter((lineage) => {
         const matches = this.#deliveredChangesMatch(lineage, this.#startRevision, change.revision);
         // A lineage that has not reached this revision may still match later, so do not rule it out
-        // yet. This happens after a restore: the cluster applies the end of its log only once it
-        // has a leader.
+        // yet. This happens after a restore, because the restored cluster does not apply its last
+        // log entries until it has elected a leader.
         if (!matches && lineage.revision >= change.revision) this.#ruledOutLineages.add(lineage);
         return matches && !this.#ruledOutLineages.has(lineage);
       });

@@ -24,8 +24,9 @@ export class SimMirrorUser {
   readonly program: SimProgram;
   readonly #deployment: Deployment;
   /**
-   * The mirrored keys at each revision, for each lineage. A lineage is one history of the cluster:
-   * a rebuild or restore starts a new one.
+   * The expected keys and values at each revision, for each lineage. A lineage is the sequence of
+   * changes that the store has applied. Rebuilding the cluster or restoring a backup starts a new
+   * lineage, in which revision numbers can repeat.
    */
   readonly #contentsByLineage = new Map<AppliedChanges, Content[]>();
   readonly #copyFromChanges = new Map<string, string>();
@@ -71,9 +72,9 @@ export class SimMirrorUser {
   }
 
   /**
-   * Checks the staleness that the mirror reports. The check is scheduled outside the simulated
-   * process, so it also runs while the program is paused, and sees what the program would read on
-   * resuming.
+   * Checks that the mirror does not understate its age, which is how long the mirror has been out
+   * of date. The check uses the simulator's own timer, so it runs even while the program is paused.
+   * It then sees the age that the program would read on resuming.
    */
   #checkAgePeriodically(mirror: Mirror<string>): void {
     if (!this.#isActive) return;

@@ -12,8 +12,9 @@ interface AcknowledgedWrite {
 }
 
 /**
- * Puts unique values, and checks that each acknowledged write was applied in some lineage. A
- * lineage is one unbroken history of a cluster's data. A restore or a rebuild starts a new lineage.
+ * Puts unique values, and checks that each acknowledged write was applied. Restoring a cluster, or
+ * deleting it and creating it again, starts a new history of its data. Each such history is called
+ * a lineage, and the write must appear in one of them.
  */
 export class SimWriter {
   readonly program: SimProgram;
@@ -83,9 +84,9 @@ export class SimWriter {
       );
     }
     this.#lastAcknowledged = { revision, change, cluster: lineage.clusterName };
-    // Leaders write random ids, called epochs, to the log, and a client compares them to detect a
-    // restore or rebuild. A write from before the first epoch leaves the client nothing to compare.
-    // Its next write may then go to another lineage without an error (decision 0017).
+    // A client detects a new lineage by comparing epochs: random ids that leaders write to the log.
+    // If this write came before the first epoch, the client has nothing to compare. The client's
+    // next write may then go to another lineage without an error (decision 0017).
     this.#isLineageChangeAllowed = revision <= lineage.firstEpochRevision;
     this.acknowledgedWriteCount += 1;
   }

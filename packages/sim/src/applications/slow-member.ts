@@ -17,9 +17,10 @@ const CHECK_INTERVAL_MS = 100;
 /**
  * Checks the clients of a follower whose link is too slow for the write rate. The follower keeps
  * sending watch events, but falls ever further behind.
- * - A watch on that follower must move to another node, exactly once.
- * - A mirror (a client's local copy of keys) that can reach only that follower must report how
- * outdated its copy is.
+ * - The client named "roaming" has a watch on that follower. The watch must move to another node
+ * exactly once, and miss no change. The simulator names this invariant "Watches Tell All".
+ * - The client named "confined" can reach only that follower. Its mirror (a local copy of keys)
+ * must report how outdated the copy is.
  */
 export async function checkSlowMember(testbed: Testbed): Promise<void> {
   const random = testbed.random.fork("slow member");

@@ -11,7 +11,8 @@ const LIVENESS_LIMIT_MS = 60_000;
 
 /**
  * The outcome of each write: true if acknowledged, false if refused, and absent if unknown. Each
- * write also stores a unique marker key, which is its key in this map.
+ * write also puts a unique key under `done/`, to show later whether the write took effect. The map
+ * is indexed by those keys.
  */
 type WriteOutcomes = Map<string, boolean>;
 

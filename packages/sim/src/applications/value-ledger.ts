@@ -2,8 +2,9 @@ import { requireInvariant } from "@quorate/node/internal/model/checkers/invarian
 import type { AppliedChanges } from "./applied-changes.ts";
 
 /**
- * The key prefix of the simulated client programs in value-workload.ts. The prefixes and keys below
- * are relative to it.
+ * The simulated clients in value-workload.ts run transactions on accounts, increment a counter and
+ * write expiring keys. This file checks their results. All of their keys start with this prefix,
+ * and the prefixes and keys below are relative to it.
  */
 export const VALUES_PREFIX = "values/";
 export const ACCOUNTS_PREFIX = "accounts/";
@@ -12,8 +13,9 @@ export const COUNTER_KEY = "counter";
 export const RECEIPT_KEY = "receipt";
 
 /**
- * A record of what a transaction read, for the checker. Every transaction that is not read-only
- * stores its receipt under {@link RECEIPT_KEY}.
+ * A transaction's id and the accounts that the transaction read. Every writing transaction stores
+ * this record under {@link RECEIPT_KEY}, so that the replay can check that the reads were still
+ * current at commit.
  */
 export interface Receipt {
   readonly id: string;

@@ -19,8 +19,9 @@ const ACCOUNT_NAMES = ["a", "b", "c"].map((name) => ACCOUNTS_PREFIX + name);
 const TTL_MS = 2000;
 const PAUSE_MEAN_MS = 120;
 /**
- * The mean pause between the reads of a read-only transaction. It is long because a lack of
- * snapshot isolation is detectable only if two commits fall between the reads.
+ * The mean pause between the reads of a read-only transaction. The pause is long so that other
+ * transactions commit between the reads. A check can detect a violation of snapshot isolation only
+ * if two of them do.
  */
 const READER_PAUSE_MS = 300;
 const WRITER_PAUSE_MS = 15;
@@ -32,9 +33,11 @@ const FINISH_TIMEOUT_MS = 30_000;
 const OPEN_RANGE_NAMESPACE = "a/";
 
 /**
- * A workload of simulated client programs that use transactions, TTLs and JSON values, all inside a
- * namespace. Their results are checked against the cluster's lineage: the sequence of changes that
- * it applied. Rebuilding or restoring the cluster starts a new lineage.
+ * Simulated client programs that use the client library's high-level helpers ("recipes"):
+ * transactions, keys with a TTL, and JSON values. All their keys are in one namespace.
+ *
+ * The programs' results are checked against the sequence of changes that the cluster applied. That
+ * sequence is called a lineage. Rebuilding or restoring the cluster starts a new lineage.
  */
 export class ValueWorkload {
   readonly programs: readonly SimProgram[];
@@ -65,7 +68,7 @@ export class ValueWorkload {
     }
   }
 
-  /** Call once the faults have ended. Stops the programs, and checks all that they did. */
+  /** Stops the programs and checks their results. Call this after fault injection has ended. */
   async finish(): Promise<void> {
     this.#isActive = false;
     const testbed = this.#testbed;
@@ -100,8 +103,9 @@ export class ValueWorkload {
   }
 
   /**
-   * Runs a transaction that reads all accounts and usually changes one. It reads them all so that
-   * concurrent transactions conflict, even if they change different accounts.
+   * Runs a transaction that reads all account keys and usually changes one. Reading them all makes
+   * concurrent transactions conflict, even if they change different accounts. A transaction that
+   * writes also stores its id and the values it read under `RECEIPT_KEY`, for `finish` to check.
    */
   async #transact(program: SimProgram, keySpace: KeySpace): Promise<void> {
     const { random } = program;
@@ -166,7 +170,10 @@ export class ValueWorkload {
     await counters.put(COUNTER_KEY, 0, { ifRevision: invalidValueError.modRevision });
   }
 
-  /** Uses open-ended ranges, which must not reach the keys of the other programs. */
+  /**
+   * Checks that watching, listing and deleting an open-ended range never returns a key from outside
+   * the namespace.
+   */
   async #checkOpenRanges({ random }: SimProgram, keySpace: KeySpace): Promise<void> {
     const { revision } = await keySpace.put(`s${random.below(3)}`, "");
     const keys = random.pick([ALL_KEYS, { from: "s" }, { to: "t" }]);

@@ -14,8 +14,8 @@ import type { Clock } from "@quorate/node/internal/ports/clock";
 import type { CreateCore } from "@quorate/node/internal/driver/raft-driver";
 import type { NodeParts } from "../machine/node-settings.ts";
 
-// Raft cores and stores with one deliberate bug each. canaries.ts uses them to verify that the
-// checkers detect bugs.
+// Raft cores and stores with one deliberate bug each. canaries.ts runs simulations with them, to
+// verify that the simulator's checks detect each bug.
 
 /** Added to the current term to get a term that no node has reached. */
 const FUTURE_TERM_OFFSET = 100;
@@ -59,7 +59,10 @@ export class AlteredValueCore extends RaftCore {
   }
 }
 
-/** On recovery, replaces the last committed entry with one of a different term. */
+/**
+ * Creates a Raft core that, after a restart, replaces its last committed entry with one of a
+ * different term.
+ */
 export function createCorruptRecovery(): NodeParts {
   let highestCommitIndex = 0;
   class CommitTrackingCore extends RaftCore {

@@ -63,10 +63,11 @@ const FAULT_FREE_RUN = {
 } satisfies PlanOverrides;
 
 /**
- * The deliberate bugs that the simulator must detect. Their purpose is to show that events really
- * reach the checkers, not to trigger every check. There is one bug for each path from the simulator
- * to a checker, and one for each check that many other checks rely on. The unit tests of
- * `ClusterChecker` and `StepMonitor` verify that those classes call all of their checks.
+ * The deliberate bugs that the simulator must detect. They show that the checkers are really
+ * connected to the simulator, so not every check needs a bug. There is one bug for each place where
+ * the simulator passes events to a checker. There is also one for each check that many other checks
+ * rely on. The unit tests of `ClusterChecker` and `StepMonitor` verify that those classes call all
+ * of their checks.
  */
 export const CANARIES: readonly Canary[] = [
   {
@@ -181,10 +182,13 @@ export const CANARIES: readonly Canary[] = [
 const SEEDS_PER_CANARY = 8;
 
 /**
- * Tests the simulator itself, and returns a message for each problem. It checks that:
- * - each canary's bug is detected and reported correctly;
- * - a campaign (a series of seeded runs) complains about each coverage mark that it never reached.
- * A mark names a situation, such as a log truncation, that some run must reach.
+ * Tests the simulator itself, and returns a message for each problem. There are two tests.
+ *
+ * First, each canary's bug must be detected and reported correctly.
+ *
+ * Second, gaps in coverage must be reported. A coverage mark names a situation, such as a log
+ * truncation, that some run must reach. A campaign (a series of seeded runs) must report each mark
+ * that none of its runs reached.
  */
 export async function blindSpots(firstSeed = 1): Promise<string[]> {
   const problems: string[] = [];
@@ -222,11 +226,13 @@ async function findFirstFailure(
 }
 
 /**
- * Finds the coverage marks that a campaign reports as missing if no run reaches them. It builds
- * fake campaigns and collects what they report. The first campaign reaches no mark at all. That
- * does not reveal the `RARE_MARKS`, each of which is required only once its prerequisite mark
- * (`of`) was reached `atLeast` times. So there is one more campaign per prerequisite, which reaches
- * only that mark, often enough.
+ * Finds the coverage marks that a campaign reports if no run reaches them. It builds fake
+ * campaigns, and collects the marks that they report as missing (`vacuousMarks`).
+ *
+ * The first campaign reaches nothing, so it should report every ordinary mark. A mark in
+ * `RARE_MARKS` is reported only if another mark, its prerequisite, was reached a minimum number of
+ * times. So each prerequisite gets a campaign of its own, in which only that prerequisite is
+ * reached.
  */
 function findEnforcedMarks(): ReadonlySet<CoverageMark> {
   const thresholds = Object.values(RARE_MARKS);

@@ -205,7 +205,9 @@ export async function checkLeadershipTransfer(
   const viewBefore = leader?.view() ?? null;
   if (leader === null || viewBefore === null) return;
   const { voters } = viewBefore.configuration;
-  // A server that was just cut off may need a snapshot first.
+  // Choose a target that can win at once. A server that was just partitioned may need a snapshot
+  // first. A server with a `voteFloor` has lost log entries to disk corruption, and may not
+  // campaign until it has caught up.
   const caughtUp = viewBefore.peers
     .filter(({ state }) => state === "replicate")
     .map(({ id }) => id);

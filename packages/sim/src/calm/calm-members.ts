@@ -9,7 +9,7 @@ import type { SimNode } from "../machine/sim-node.ts";
 import { memberAddresses, withoutMember, withLearner } from "../clients/sim-operator.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 
-/** Time limit for each step, in an otherwise idle cluster. */
+/** Time limit for adding, promoting or removing one server, in an otherwise idle cluster. */
 const STEP_LIMIT_US = 30_000_000;
 const RETRY_INTERVAL_US = 1_000_000;
 /**
@@ -21,8 +21,8 @@ const ABANDON_PROMOTION_LIMIT_US = 15_000_000;
 const REMOVAL_NOTICE_LIMIT_US = 3_000_000;
 
 /**
- * The probability that a run also checks a new server that never starts. Not every run does,
- * because that check is slow to simulate.
+ * The probability that a simulation run also adds a server that never starts, to check that the
+ * leader gives up promoting it. Only some runs do so, because that check is slow to simulate.
  */
 const UNRESPONSIVE_LEARNER_CHANCE = 0.4;
 
@@ -90,7 +90,10 @@ async function checkRemoval(cluster: SimCluster, node: SimNode): Promise<void> {
   cluster.coverage.add("removedServersTold");
 }
 
-/** Adds a learner that is to be promoted automatically. */
+/**
+ * Adds a learner that the leader will promote automatically once it has caught up. The
+ * configuration lists such learners in `staging`.
+ */
 async function addStagingLearner(cluster: SimCluster, id: NodeId): Promise<void> {
   await changeMembership(cluster, `${id} is not added`, (current, configuration) =>
     allMembers(configuration).includes(id)

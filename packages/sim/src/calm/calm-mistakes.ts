@@ -9,7 +9,7 @@ import { simAddress } from "../network/sim-fabric.ts";
 import type { SimNode } from "../machine/sim-node.ts";
 import { memberAddresses, withoutMember } from "../clients/sim-operator.ts";
 
-/** Time limit for each step, in an otherwise idle cluster. */
+/** The time limit for each request or wait in this file. The cluster is otherwise idle. */
 const STEP_LIMIT_US = 30_000_000;
 
 /**
@@ -19,14 +19,17 @@ const STEP_LIMIT_US = 30_000_000;
 const UNREACHABLE_ADDRESS = "nowhere.calm:7001";
 
 /**
- * Checks how a fault-free cluster handles operator mistakes while only a bare majority responds.
+ * Checks how a cluster handles an operator's mistakes in membership changes. No random faults are
+ * injected, but some checks pause voters until only a bare majority responds. The changes target
+ * `newNode`, a voter that has just joined.
  * - A change that would lose the quorum must be refused.
  * - Giving a member another member's address must be refused.
  * - If the operator forces a wrong address, the cluster must keep working, even after the affected
  * nodes restart. The operator must also be able to correct the address.
  */
 export async function checkOperatorMistakes(cluster: SimCluster, newNode: SimNode): Promise<void> {
-  // During a joint configuration, a majority of the new voters is not a quorum.
+  // Let the previous membership change finish before pausing any voter. A joint configuration also
+  // needs a majority of the old voters, so the pauses could cost it the quorum.
   await cluster.runUntil(() => isChangeComplete(cluster), STEP_LIMIT_US);
   const leader = cluster.leader();
   const voters = leader?.view()?.configuration.voters ?? [];
@@ -35,8 +38,8 @@ export async function checkOperatorMistakes(cluster: SimCluster, newNode: SimNod
   const administrator = streams === null ? null : new SimAdministrator(cluster, streams);
   if (administrator !== null) await checkAddressChanges(administrator, newNode, leader);
   const paused = await pauseMinority(cluster, leader, newNode);
-  // Expect a refusal only with an odd number of voters. With an even number, the removal is safe
-  // because it also lowers the quorum: 4 voters need 3, but 3 voters need only 2.
+  // Removing `newNode` now loses the quorum only if the number of voters is odd. With an even
+  // number, the removal also lowers the quorum: 4 voters need 3, but 3 voters need only 2.
   if (voters.length % 2 === 1) {
     await checkRemovalIsRefused(cluster, administrator, leader, newNode.id);
   }
@@ -54,8 +57,8 @@ function isChangeComplete(cluster: SimCluster): boolean {
 }
 
 /**
- * Pauses as many voters as the quorum can spare, except `leader` and `newNode`, and waits until the
- * leader finds them inactive.
+ * Pauses voters until only a bare majority still runs, then waits until the leader marks the paused
+ * voters as inactive. Never pauses `leader` or `newNode`.
  */
 async function pauseMinority(
   cluster: SimCluster,

@@ -8,13 +8,16 @@ import { memberAddresses, withLearner } from "../clients/sim-operator.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 
 /**
- * How many entries the isolated leader appends in addition to `trailingEntries`, which is the
- * number of entries that a log keeps after a snapshot.
+ * In {@link forceSnapshotConflict}, the leader that is cut off appends `trailingEntries` entries
+ * plus this many. `trailingEntries` is the number of entries that a log keeps after a snapshot.
  */
 const EXTRA_UNREPLICATED_ENTRIES = 12;
 /** The largest value written here, which keeps entries within the size that simulations allow. */
 const VALUE_MAX_BYTES = 3900;
-/** Time limit for each step, in an otherwise idle cluster. */
+/**
+ * The time limit for each wait in the scenario: for a new leader, or for writes to be applied. The
+ * cluster has no other load.
+ */
 const STEP_LIMIT_US = 10_000_000;
 const LIVENESS_LIMIT_US = 30_000_000;
 const ROUNDS_MAX = 40;

@@ -32,9 +32,10 @@ const OBSERVATION_US = 300_000;
 
 /**
  * Checks that the logs of separately bootstrapped clusters never mix. The impostor is a server on
- * `ROGUE_HOST` that has another cluster's data. It is added as a learner to a fault-free cluster,
- * without being checked first. The impostor accepts every peer, as Quorate 0.1 does. So the members
- * that dial it must detect the mismatch themselves, and send it nothing after the handshake.
+ * `ROGUE_HOST` that has another cluster's data. The test adds the impostor directly to a fault-free
+ * cluster's configuration, as a learner, so nothing checks its data beforehand. The impostor
+ * accepts every peer, as Quorate 0.1 does. Members that connect to it must therefore detect the
+ * mismatch themselves, and send nothing after the handshake.
  */
 export async function checkImpostorRejected(cluster: SimCluster): Promise<void> {
   const { streams, scheduler } = cluster;

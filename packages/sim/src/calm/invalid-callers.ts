@@ -44,16 +44,20 @@ interface InvalidCaller {
   readonly expectedCode: RefusalCode;
 }
 
-/** The state of the node under test, from which the invalid hellos are built. */
+/** The state of the node under test, from which invalid `Hello` handshake messages are built. */
 interface ProbeTarget {
   readonly id: NodeId;
   readonly view: RaftView;
   /**
-   * The members that the node has admitted, each with its last known boot. A boot identifies a data
-   * directory (`incarnation`) and one process start.
+   * The members from which the node has accepted connections, each with its last known boot. A boot
+   * is one start of a member's process. Its `incarnation` is the unique id of the member's data
+   * directory.
    */
   readonly peers: readonly (readonly [id: NodeId, boot: PeerBoot])[];
-  /** Removed servers, each with the identity of its next boot. */
+  /**
+   * The servers that were removed from the cluster, each with the ids it would send after a
+   * restart.
+   */
   readonly retired: readonly (readonly [id: NodeId, boot: PeerBoot])[];
 }
 
@@ -251,8 +255,8 @@ function createInvalidCallers({ id, view, peers, retired }: ProbeTarget): readon
 }
 
 /**
- * Callers that use the name of an admitted member: other servers, or an older boot of that member.
- * A hello's `origin` is the unique id that the caller's cluster got at its creation.
+ * Callers that claim the node id of a known member, but are another server or an older copy of that
+ * member. A hello's `origin` is the unique id that the caller's cluster got at its creation.
  */
 function createImpersonators(
   [from, boot]: readonly [NodeId, PeerBoot],

@@ -11,14 +11,15 @@ import type { SimulationPlan } from "../campaign/simulation-plan.ts";
  */
 const SILENCE_START_DELAY_MEAN_US = 3_000;
 /**
- * The longest silence, in session TTLs. It is well above 1 because simulated clocks run at half to
- * double speed, so a session can take twice its TTL to expire.
+ * The longest silence, as a multiple of the session TTL. A simulated clock can run at half speed,
+ * so a session can take twice its TTL to expire. The maximum must be well above that.
  */
 const SILENCE_MAX_TTLS = 4;
 
 /** How long to wait for each client to get a write acknowledged, before any client is silenced. */
 const FIRST_ACK_TIMEOUT_US = 2_000_000;
 const SILENCE_END_TIMEOUT_US = 20_000_000;
+/** How long the clients have to get a write acknowledged, after the last silence has ended. */
 const LIVENESS_LIMIT_US = 30_000_000;
 
 /** Whether the session TTL is short enough for sessions to expire during a run. */
@@ -63,10 +64,12 @@ export function silenceClient(client: SimLibraryClient, silence: SilenceOptions)
 }
 
 /**
- * Checks that clients recover from the expiry of their sessions (Diss. §6.3). The check runs after
- * fault injection has ended. It picks the clients that are being served, meaning that their writes
- * are acknowledged. Each is silenced, possibly in the middle of a write, so that its session
- * expires. Unless the leader changes, each must then be served again, in a new session.
+ * Checks that clients recover after their sessions expire (Raft dissertation §6.3). The check runs
+ * after fault injection has ended.
+ *
+ * A client counts as "served" if its writes are being acknowledged. Each served client is silenced,
+ * possibly in the middle of a write, so that its session expires. Unless the leader changes, the
+ * client must then be served again, in a new session.
  */
 export async function checkSessionExpiry(
   cluster: SimCluster,

@@ -25,7 +25,9 @@ const LAN_DELAY_MAX_US = 1_000;
  * a read must not wait for bulk data.
  */
 const READ_LIMIT_US = 800_000;
+/** How long the leader's packets are dropped to simulate a congested router. */
 const STALL_US = 400_000;
+/** The bytes that the leader sends before its packets start to be dropped. */
 const STALL_AFTER_BYTES = 200_000;
 /**
  * How long to wait before the checks, so that requests left over from the simulation's earlier
@@ -33,7 +35,7 @@ const STALL_AFTER_BYTES = 200_000;
  */
 const SETTLE_US = 6_000_000;
 
-/** A sender may exceed its payload by this factor, for frame headers and pings. */
+/** A sender's traffic may be this many times its payload, to allow for frame headers and pings. */
 const OVERHEAD_FACTOR = 1.05;
 /** Additional traffic allowed for heartbeats and status messages. */
 const BACKGROUND_BYTES_PER_SECOND = 25_000;

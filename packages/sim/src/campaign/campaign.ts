@@ -13,8 +13,8 @@ import type { SimulationFailure, SimulationResult } from "./simulation.ts";
 import { simulate } from "./simulation.ts";
 
 /**
- * The number of seeds that must run before missing coverage is reported. With fewer, a rare event
- * may be missed by chance.
+ * The number of simulation runs (one per seed) needed before missing coverage is reported. With
+ * fewer, a rare event may be missed by chance.
  */
 export const EFFECTIVE_SEEDS_MIN = 250;
 
@@ -26,7 +26,7 @@ export type SeedOutcome = Omit<SimulationResult, "coverage"> & {
 /** A seed that failed, and how. */
 export type FailedSeed = SimulationFailure & { readonly seed: number };
 
-/** The combined results of many seeds. */
+/** A series of simulation runs, each with its own random seed, and their combined results. */
 export class Campaign {
   readonly coverage: Coverage = new Coverage();
   readonly #failures: FailedSeed[] = [];
@@ -68,8 +68,8 @@ export class Campaign {
   }
 
   /**
-   * The coverage marks that this kind of run is expected to reach. A mark counts one noteworthy
-   * situation, such as an expired session.
+   * The situations that this kind of simulation is expected to reach, such as an expired session.
+   * Each situation has a named counter, called a coverage mark.
    */
   get marks(): readonly CoverageMark[] {
     if (this.coverage.count("etcdRuns") > 0) return ETCD_MARKS;

@@ -18,8 +18,9 @@ import { NOT_ON_THIN_LINKS, withThinLinks } from "./thin-plan.ts";
 const CLUSTER_SIZES = [1, 2, 3, 3, 3, 3, 4, 4, 5, 5, 5, 5, 6, 7] as const;
 
 /**
- * Picks the faults of a simulation plan. A fault that the caller omits still consumes its random
- * numbers, so the same seed gives an otherwise identical plan.
+ * Randomly picks the faults of a plan, which is the set of parameters for one simulation run. The
+ * caller may turn faults off with `omittedFaults`. Random numbers are still drawn for those faults,
+ * so the same seed gives an otherwise identical plan.
  */
 class FaultPicker {
   /** The faults that are enabled. */
@@ -43,13 +44,22 @@ class FaultPicker {
   }
 }
 
-/** Share of plans whose library clients use the shortest session TTL that the store allows. */
+/**
+ * Share of plans in which the simulated users of the client library request the shortest session
+ * TTL that the store allows.
+ */
 const SHORT_SESSIONS_SHARE = 2 / 3;
 
-/** Share of plans that end with a snapshot that conflicts with the receiver's log. */
+/**
+ * Share of plans in which, at the end of the run, a node is sent a snapshot that conflicts with its
+ * log.
+ */
 const SNAPSHOT_CONFLICT_SHARE = 1 / 4;
 
-/** Share of plans that use the store features added after Quorate 0.1. */
+/**
+ * Share of plans that use the store's etcd-style features, such as transactions, watches and
+ * leases. These were added after Quorate 0.1.
+ */
 const STORE_FEATURES_SHARE = 2 / 3;
 
 /**
@@ -59,12 +69,12 @@ const STORE_FEATURES_SHARE = 2 / 3;
 const STREAMS_SHARE = 1 / 12;
 
 /**
- * Share of plans that transfer megabytes over low-bandwidth ("thin") links. It applies only to the
- * plans that {@link STREAMS_SHARE} did not select.
+ * Share of plans that transfer megabytes over low-bandwidth links. That network model is named
+ * `thin`. The share applies only to the plans that {@link STREAMS_SHARE} did not select.
  */
 const LOW_BANDWIDTH_SHARE = 1 / 100;
 
-/** Share of plans that draw from {@link ELECTION_FAULTS}. */
+/** Share of plans that may include faults from {@link ELECTION_FAULTS}. */
 const ELECTION_FAULTS_SHARE = 1 / 5;
 
 function drawElectionFaults(
@@ -81,8 +91,11 @@ function drawNetworkModel(random: SeededRandom): Fabric {
 }
 
 /**
- * Generates a random plan. Omitting the faults in `omittedFaults` changes nothing else in it. The
- * network model is random unless given.
+ * Generates a random plan. Omitting the faults in `omittedFaults` changes nothing else in the plan.
+ * The network model is random unless given.
+ *
+ * `random.fork(label)` creates an independent random generator. The label serves only to seed that
+ * generator, so rewording a label would change the plan that each seed produces.
  */
 export function drawPlan(
   random: SeededRandom,
@@ -153,8 +166,9 @@ export function drawPlan(
 }
 
 /**
- * Picks the settings of the etcd-style store; null if the run does not use that store. Byte-stream
- * runs always use it: they run real daemon components, which turn the store on themselves.
+ * Picks the settings for the store's etcd-style features; null if the run does not use those
+ * features. Runs that simulate byte streams always use the features, because those runs include
+ * real daemon code, which enables the features automatically.
  */
 function drawStore(random: SeededRandom, usesStreams: boolean): StoreSettings | null {
   if (!random.chance(STORE_FEATURES_SHARE) && !usesStreams) return null;

@@ -213,8 +213,8 @@ export class FaultInjector {
   }
 
   /**
-   * Pauses the node for a log-uniform time between 100 ms and a minute, or until the fault phase
-   * ends.
+   * Pauses the node for 100 ms to a minute, or until the simulation ends all faults. The duration
+   * is random on a logarithmic scale.
    */
   #pauseLong(node: SimNode): void {
     if (!node.isRunning || node.isPaused) return;

@@ -11,7 +11,8 @@ import type {
 import { FAULTS, nodeNames } from "./simulation-plan.ts";
 
 /**
- * A run can omit these activities, as well as faults. The less obvious ones:
+ * The activities that `--without` can turn off in a simulation run, in addition to faults. The less
+ * obvious ones:
  * - `changes`: membership changes.
  * - `leases`: lease reads.
  * - `expiry`: session expiry.

@@ -8,7 +8,10 @@ const ROUNDS_MAX = 4;
 /** Durations are bisected to this precision. */
 const DURATION_PRECISION_MS = 10;
 
-/** A failing simulation run: how it differs from its seed's default plan, and how long it ran. */
+/**
+ * A failing simulation run. A seed determines a plan: the cluster's size, the workload and the
+ * faults. `overrides` holds this run's changes to that plan.
+ */
 export interface FailingRun {
   readonly overrides: PlanOverrides;
   readonly failure: SimulationFailure;
@@ -94,12 +97,12 @@ class Shrinker {
   /** Tries to omit all features, then each half of them, then one feature at a time. */
   async #omitFeatures(): Promise<void> {
     const plan = planForSeed(this.#options.seed, this.#smallestRun.overrides);
-    // Prefer the message-level network model, whose traces are easier to read than those of byte
-    // streams.
+    // Try a simulated network (`fabric`) that carries whole messages instead of byte streams,
+    // because its traces are easier to read.
     if (plan.streamFaults !== null) {
       await this.#tryOverrides({ ...this.#smallestRun.overrides, fabric: "messages" });
     }
-    // Likewise, prefer the storage model to a real database.
+    // Likewise, try simulated storage instead of a real SQLite database.
     if (plan.usesSqlite) {
       await this.#tryOverrides({ ...this.#smallestRun.overrides, storage: "model" });
     }
@@ -154,7 +157,11 @@ class Shrinker {
   }
 }
 
-/** Two exceptions are of the same kind if their messages differ only in numbers. */
+/**
+ * A string that is equal for failures of the same kind, normally the name of the violated
+ * invariant. Every exception violates the invariant "No Exception", so exceptions are compared by
+ * their messages, ignoring numbers.
+ */
 function failureKind({ invariant, message }: SimulationFailure): string {
   return invariant === "No Exception" ? message.replaceAll(/\d+/gu, "#") : invariant;
 }

@@ -8,8 +8,12 @@ import type { SnapshotSettings } from "../machine/node-settings.ts";
 import type { StreamFaults } from "../network/stream-faults.ts";
 
 /**
- * Faults that can occur in any run. Each seed enables about half of them (swarm testing). `bridge`
- * splits the cluster into two sides, and leaves one node that can reach both.
+ * Faults that can occur in any run. Each seed enables a random subset of about half of them, a
+ * technique known as swarm testing.
+ * - `bridge` splits the cluster into two sides, and leaves one node that can reach both.
+ * - `transfer` transfers leadership.
+ * - `peerDown` notifies other nodes when a node crashes.
+ * - `damage` corrupts the log or snapshot of a crashed node.
  */
 export const COMMON_FAULTS = [
   "crash",
@@ -44,9 +48,12 @@ export const COMMON_FAULTS = [
 ] as const;
 
 /**
- * Additional faults for runs that simulate the network as byte streams. `oddRead` splits received
- * data at unusual boundaries. `strangers` floods a node with connections that never send a
- * handshake.
+ * Additional faults for runs that simulate the network as byte streams.
+ * - `oddRead` splits received data at unusual boundaries.
+ * - `smallWindow` shrinks the TCP window.
+ * - `resetAfterCut` resets connections after a network partition.
+ * - `clientCut` partitions a client from some or all nodes.
+ * - `strangers` floods a node with connections that never send a handshake.
  */
 export const STREAM_FAULTS = [
   "streamReset",
@@ -72,7 +79,7 @@ export const FAULTS: readonly Fault[] = [...COMMON_FAULTS, ...STREAM_FAULTS, ...
 /** The network model: whole messages, byte streams, or `thin` (byte streams with limited bandwidth). */
 export type Fabric = "messages" | "streams" | "thin";
 
-/** Where the nodes store their logs: in a model of a database, or in real databases. */
+/** Where the nodes store their logs: in simulated storage (`model`), or in real SQLite databases. */
 export type StorageKind = "model" | "sqlite";
 
 /**
@@ -125,7 +132,7 @@ export interface SimulationPlan {
   readonly snapshots: SnapshotSettings;
   /** Whether the run ends by sending a server a snapshot that conflicts with its log. */
   readonly hasSnapshotConflict: boolean;
-  /** Mean interval between the operator's membership changes; null: no changes. */
+  /** Mean interval between membership changes. Null if the membership never changes. */
   readonly membershipChangeGapMeanUs: number | null;
   readonly clientCount: number;
   /** The number of clients that use sessions. */
@@ -150,7 +157,7 @@ export interface SimulationPlan {
   readonly requestTimeoutUs: number;
   /** Duration of the fault phase. */
   readonly faultPhaseUs: number;
-  /** The nodes store their logs in real databases instead of the model. */
+  /** Whether the nodes store their logs in real SQLite databases instead of simulated storage. */
   readonly usesSqlite: boolean;
 }
 

@@ -47,14 +47,18 @@ import type { SimulationPlan } from "./simulation-plan.ts";
 import { drawPlan } from "./draw-plan.ts";
 import { checkInvalidCallers } from "../calm/invalid-callers.ts";
 
-/** Time allowed for a healed majority to serve a write, and for a healed cluster to converge. */
+/**
+ * Once the faults have ended, the time allowed for a majority of the nodes to serve a write, and
+ * for all nodes to converge.
+ */
 const LIVENESS_LIMIT_US = 30_000_000;
 
 /** Time for paused servers to handle their queued requests once the faults have ended. */
 const DRAIN_AFTER_RESUME_US = 1_000;
 /**
- * Probability that a run includes a {@link SimSubscriber}. Applies only to byte-stream runs, whose
- * simulated network carries bytes over connections instead of whole messages.
+ * Probability that a run includes a client that subscribes to a node's status and events
+ * ({@link SimSubscriber}). Applies only to byte-stream runs, whose simulated network carries bytes
+ * over connections instead of whole messages. `cluster.streams` is null in all other runs.
  */
 const SUBSCRIBER_CHANCE = 0.5;
 
@@ -68,7 +72,10 @@ export interface SimulationOptions {
   readonly onEvent?: (line: string) => void;
   /** Deliberately broken node components, to prove that the checkers catch them. */
   readonly parts?: NodeParts;
-  /** Changes to the seed's plan. */
+  /**
+   * Overrides for the plan: the settings, such as cluster size and fault types, that are chosen at
+   * random from the seed.
+   */
   readonly overrides?: PlanOverrides;
 }
 
@@ -76,7 +83,7 @@ export type { SimulationFailure };
 
 export interface SimulationResult {
   readonly seed: number;
-  /** Hash of every event: equal for equal seeds and code. */
+  /** Hash of all events of the run. It is the same whenever the same code runs with the same seed. */
   readonly traceHash: string;
   readonly eventCount: number;
   readonly simulatedMs: number;
@@ -215,8 +222,8 @@ async function runDefaultScenario(
   await subscriber?.requireConvergence();
   await requireBoundedLogs(cluster, plan);
   await requireNoHalfOpen(cluster);
-  // Runs with limited bandwidth (`bandwidthLimits`) end here, because the checks below assume
-  // local-network latency.
+  // A run with low-bandwidth ("thin") links checks its bulk transfers and ends here. The checks
+  // below assume local-network latency.
   if (plan.bandwidthLimits !== null) {
     return checkThinLinks(cluster, plan.bandwidthLimits, random.fork("bulk"));
   }
@@ -338,6 +345,10 @@ function startLockUsers(
   });
 }
 
+/**
+ * Starts a client that reads keys as soon as writes to them are acknowledged, to detect stale
+ * reads.
+ */
 function startReadBackClient(
   cluster: SimCluster,
   { readBackShare }: SimulationPlan,
@@ -471,8 +482,8 @@ function startSessionlessClients(
 }
 
 /**
- * Starts a random majority of every configuration that may be in force, and crashes the other nodes
- * so that their disks cannot help.
+ * Leaves only a random quorum of the nodes running: a majority of every Raft configuration that may
+ * be in force. Crashes the other nodes, so that the quorum must make progress without their data.
  */
 function runOnlyRandomMajority(cluster: SimCluster, random: SeededRandom): void {
   const up = new Set(cluster.nodes);
@@ -501,7 +512,7 @@ async function requireWrites(
   );
 }
 
-/** The operator retries until every server that lost its data is replaced. */
+/** Acts as an operator: retries until every server that lost its data has been replaced. */
 async function requireLostServersReplaced(cluster: SimCluster): Promise<void> {
   let nextAttemptUs = 0;
   const isDone = (): boolean => {

@@ -18,8 +18,9 @@ const PARTITION_MEAN_US = 400_000;
 const FLOOD_SOCKETS = 2 * SIM_CONNECTIONS_MAX;
 
 /**
- * Simulations with a short session TTL repeatedly silence a client, by pausing or partitioning it.
- * This is the mean time from the end of one silence to the start of the next.
+ * To make sessions expire, simulations with a short session TTL repeatedly silence a client: they
+ * pause it, or cut it off from all nodes. This is the mean time from the end of one silence to the
+ * start of the next.
  */
 const UNDISTURBED_MEAN_US = 400_000;
 
@@ -52,6 +53,10 @@ export class StreamFaultInjector {
     this.#faultGapMeanUs = plan.faultGapMeanUs;
     this.#plan = plan;
     this.#silenceRandom = random.fork("silence");
+    /**
+     * The action for each fault name. `strangers` is a connection flood, and `clientCut` partitions
+     * a client from some nodes.
+     */
     const actions: readonly (readonly [Fault, () => void])[] = [
       ["streamReset", () => streams.resetRandomConnection()],
       ["halfOpen", () => streams.blackholeRandomConnection()],
@@ -119,7 +124,10 @@ export class StreamFaultInjector {
     this.#afterRandomDelay(PAUSE_MEAN_US, client.pause());
   }
 
-  /** Opens more connections than a node accepts, none of which sends a handshake. */
+  /**
+   * Opens more connections than the node accepts, and sends no handshake on any of them. They come
+   * from a simulated host named `crowd`.
+   */
   #floodConnections({ id }: SimNode): void {
     const { scheduler, trace } = this.#cluster;
     trace.record("crowd", id, 0);

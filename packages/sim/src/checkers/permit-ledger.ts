@@ -34,8 +34,8 @@ export class PermitLedger {
   }
 
   /**
-   * Exempts the key's holder from the checks: somebody is about to delete the key, and the holder
-   * can only learn of that afterwards.
+   * Call before another client deletes a holder's key. That holder is then exempt from the checks,
+   * because it learns only after the deletion that it has lost its permit.
    */
   beforeEviction(key: string): void {
     this.#evictedKeys.add(key);
@@ -67,10 +67,10 @@ export class PermitLedger {
   }
 
   /**
-   * Advances to `revision`, or returns false if it is older than the current one. Revisions can
-   * repeat or be skipped after a restore, because the nodes replay the backup's logs from different
-   * snapshots. After a skip, all known contenders count as entitled, since any of them may have
-   * held a permit meanwhile.
+   * Advances to `revision`, or returns false if it is older than the current revision. During a
+   * restore, each node replays the backup's log, and the nodes may start from different snapshots.
+   * So this checker may see a revision twice, or miss some revisions. If revisions were missed, all
+   * known contenders count as entitled, because any of them may have held a permit meanwhile.
    */
   #advanceTo(revision: number): boolean {
     if (revision < this.#revision) return false;

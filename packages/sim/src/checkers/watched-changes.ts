@@ -15,14 +15,15 @@ export interface WatchFilter extends KeyRange {
 }
 
 /**
- * Checks what a watcher receives, even as it moves between nodes: every change to its keys, exactly
- * once, in order, and in whole revisions.
+ * Checks the events that one watching client receives, even if it reconnects to other nodes. The
+ * client must receive every change to its keys exactly once and in order. If it reconnects partway
+ * through a revision, that revision must be sent again in full.
  */
 export class WatchedChanges {
   readonly #clientName: string;
   readonly #store: StoreChecker;
   readonly #filter: WatchFilter;
-  /** Everything before this revision has been delivered; 0: the watch has not started. */
+  /** All changes before this revision have been delivered. 0 if the watch has not started. */
   #nextRevision = 0;
   /** How many changes of the next revision have been delivered. */
   #deliveredInNextRevision = 0;
@@ -38,7 +39,10 @@ export class WatchedChanges {
     return this.#nextRevision;
   }
 
-  /** A node starts the watch at `startRevision`, for a client that had seen `seenRevision`. */
+  /**
+   * Called when a node starts or resumes the watch at `startRevision`. `seenRevision` is the newest
+   * revision that the client had seen by then.
+   */
   opened(startRevision: number, seenRevision: number): void {
     const isFirstOpen = this.#nextRevision === 0;
     this.#require(
@@ -112,6 +116,10 @@ export class WatchedChanges {
       );
   }
 
+  /**
+   * Fails the run unless `condition` holds. "Watches Tell All" is the name under which failure
+   * reports list this invariant.
+   */
   #require(condition: boolean, describe: () => string): void {
     requireInvariant(condition, "Watches Tell All", () => `${this.#clientName} ${describe()}`);
   }

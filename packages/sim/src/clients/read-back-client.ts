@@ -8,7 +8,7 @@ import { SimProcess } from "../machine/sim-process.ts";
 import { SimStack } from "../network/sim-stack.ts";
 import type { SimStreams } from "../network/sim-streams.ts";
 
-/** The client's name in traces. "prompt" means "quick" here: the client reads right after a write. */
+/** The client's name in traces. It reads promptly after a write, hence the name. */
 const CLIENT_NAME = "prompt";
 /** Mean time from a write's acknowledgement to the read. */
 const READ_DELAY_MEAN_US = 50;
@@ -55,8 +55,8 @@ export class ReadBackClient {
   }
 
   /**
-   * Schedules a read of `key`. The reply must not be older than `highestSeenIndex`, the highest log
-   * index that any client has seen when the read starts.
+   * Schedules a read of `key`. The reply must reflect the log at least up to `highestSeenIndex`,
+   * the highest log index that any client has seen when the read starts.
    */
   #readSoon(key: Uint8Array): void {
     const { scheduler, trace, coverage, checker } = this.#cluster;

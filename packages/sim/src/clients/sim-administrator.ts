@@ -55,7 +55,10 @@ export class SimAdministrator {
     this.#stack = new SimStack(streams, HELLO.from, process);
   }
 
-  /** Returns the reply's error code, or `done`. Null if no leader replied within `timeoutUs`. */
+  /**
+   * Requests the change, and retries after transient errors. Returns "done" on success, or else the
+   * reply's error code. Returns null if no final reply arrived within `timeoutUs`.
+   */
   async request(attempt: ChangeAttempt, timeoutUs: number): Promise<string | null> {
     const { scheduler } = this.#cluster;
     const endUs = scheduler.nowUs + timeoutUs;

@@ -13,7 +13,10 @@ const LATENCY_MEAN_US = 200;
 const BACKOFF_MEAN_US = 20_000;
 const BURST_MAX_WRITES = 12;
 
-/** An operation that is pending or has timed out. It may get a reply in either case. */
+/**
+ * A request that the client has sent. Its reply may still arrive after the client has stopped
+ * waiting.
+ */
 interface Call {
   readonly operation: Operation;
   readonly sentUs: number;
@@ -38,7 +41,10 @@ export class SimClient {
   #isActive = true;
   #target: SimNode;
   #writeCount = 0;
-  /** A key that only this client writes, created in order to be deleted. */
+  /**
+   * A key that only this client writes. The client puts it so that a later delete has a unique key
+   * to remove.
+   */
   #ownKey: Uint8Array | null = null;
   #isOwnKeyDeleted = false;
   #lastAcknowledgedSentUs = -1;
@@ -95,7 +101,11 @@ export class SimClient {
     });
   }
 
-  /** Proposes an invalid command, like one from a later version. It must have no effect. */
+  /**
+   * Proposes a command that the nodes cannot decode, as if a newer release had written it. The
+   * command must have no effect. The coverage counter `commandsThatAreNone` counts how many such
+   * garbled commands reach the state machine.
+   */
   #proposeInvalid(): void {
     const [, command] = this.#drawCommand();
     const isTruncated = this.#random.chance(0.5);
@@ -184,7 +194,10 @@ export class SimClient {
     this.#scheduleNext(pauseMeanUs);
   }
 
-  /** A unique command, so that its outcome can be identified in the log. */
+  /**
+   * Generates a random put or delete. Each command is unique, so that it can be identified in the
+   * log.
+   */
   #drawCommand(): readonly [key: Uint8Array, command: Uint8Array] {
     const name = Buffer.from(`${this.#name}-${this.#writeCount}`, "latin1");
     if (this.#random.chance(0.9)) {

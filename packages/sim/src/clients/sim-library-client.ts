@@ -20,8 +20,9 @@ const BURST_MAX_WRITES = 12;
 const LOAD_BALANCER_CHANCE = 0.25;
 
 /**
- * A process that uses the client library over simulated connections. It puts unique values, deletes
- * its own keys, and reads. Every reply is checked against the history.
+ * A simulated process that uses the real client library over simulated connections. It puts unique
+ * values, deletes its own keys, and reads. It reports every reply to the history checker, which
+ * compares the reply with the committed log.
  */
 export class SimLibraryClient {
   readonly name: string;
@@ -83,7 +84,7 @@ export class SimLibraryClient {
     );
   }
 
-  /** When the latest acknowledged write was sent; -1 before the first. */
+  /** The send time of the newest write that has been acknowledged, or -1 if there is none. */
   get lastAcknowledgedSentUs(): number {
     return this.#lastAcknowledgedSentUs;
   }
@@ -205,8 +206,8 @@ export class SimLibraryClient {
   }
 
   /**
-   * Checks a write that failed because its session expired. If the write reached a node, its
-   * outcome is unknown.
+   * Checks a write that failed because its session expired. That failure is acceptable only if the
+   * write's outcome is unknown, or its timeout has passed.
    */
   #checkSessionExpiry(operation: Operation, { outcome }: RequestError, sentUs: number): void {
     const { checker, coverage, scheduler } = this.#cluster;

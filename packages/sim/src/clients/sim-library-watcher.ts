@@ -26,6 +26,10 @@ export class SimLibraryWatcher {
   readonly #streams: SimStreams;
   readonly #plan: SimulationPlan;
   readonly #random: SeededRandom;
+  /**
+   * One checker per watch. Each verifies that its watch receives every change exactly once, in
+   * order.
+   */
   readonly #checkers: readonly WatchedChanges[];
   #clientCount = 0;
   readonly #watchesByChecker = new Map<WatchedChanges, Watch>();

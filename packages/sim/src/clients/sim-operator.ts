@@ -185,7 +185,8 @@ export class SimOperator {
     const { nodes, scheduler } = this.#cluster;
     if (nodes.length >= SERVERS_MAX) return null;
     const node = this.#cluster.addNode();
-    // Some start late, and a few not until the faults have ended.
+    // Some servers start after a delay. A few stay down until the simulation stops injecting
+    // faults.
     if (this.#random.chance(0.9)) {
       const waitUs = this.#random.chance(0.8) ? 0 : this.#random.below(500_000);
       scheduler.schedule(waitUs, () => node.start());
@@ -222,8 +223,8 @@ export function replaceLostMembers(cluster: SimCluster): boolean {
 }
 
 /**
- * Every member's address. A new server starts without knowing any peer, and finds them through
- * these.
+ * Every member's address. A new server starts without knowing any peer, and needs these addresses
+ * to reach the other members.
  */
 export function memberAddresses(configuration: Configuration): MemberAddress[] {
   return allMembers(configuration).map((id) => {
@@ -250,7 +251,10 @@ export function withLearner(
   };
 }
 
-/** Reuses a removed id. If that is refused as invalid, the reason must name the id. */
+/**
+ * Tries to add a member under the id of a removed member. If the change is refused as invalid, the
+ * reason must name the id.
+ */
 function reuseRemovedId(
   current: ConfigurationTarget,
   removedMember: MemberAddress | null,

@@ -13,8 +13,8 @@ const SEMAPHORE_LIMITS = [2, 2, 2, 2, 2, 2, 2, 3] as const;
 const EVICTION_CHANCE = 0.05;
 
 /**
- * Runs several tasks on one client. They contend for a semaphore and a lock through the blocking,
- * try and callback APIs.
+ * A simulated application that runs several tasks on one client. The tasks compete for a semaphore
+ * and a lock. Each attempt uses a random method, such as `acquire`, `tryAcquire` or `withLock`.
  */
 export class SimPermitUser {
   readonly program: SimProgram;
@@ -24,8 +24,9 @@ export class SimPermitUser {
   readonly #stopController = new AbortController();
 
   /**
-   * `ledger` returns the {@link PermitLedger}, which tracks and checks who holds permits. It is a
-   * function because the ledger is replaced when the cluster is rebuilt or restored.
+   * `ledger` returns the current {@link PermitLedger}, the checker that tracks who holds each
+   * permit. The parameter is a function because that checker is replaced when the cluster is
+   * rebuilt or restored.
    */
   constructor(program: SimProgram, ledger: () => PermitLedger) {
     this.program = program;

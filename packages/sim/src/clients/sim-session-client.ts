@@ -13,32 +13,35 @@ const RETRY_MEAN_US = 30_000;
 /** The shortest TTL that the store allows, so that idle clients lose their session. */
 const SESSION_TTL_MS = 1000;
 const LATE_RESEND_MEAN_US = 300_000;
-/** Maximum number of changes in flight: far fewer than a session allows. */
+/**
+ * The most writes that this client has in flight at once. The store's limit per session is far
+ * higher.
+ */
 const IN_FLIGHT_MAX = 4;
 /**
- * How far a new change's serial number may run ahead of the oldest unanswered change. A session
- * caches only a limited number of replies, and a retry of that oldest change must still find its
- * reply.
+ * How far a new write's serial number may be ahead of that of the oldest unanswered write. A
+ * session caches only a limited number of replies, and a retry of the oldest write must still find
+ * its reply.
  */
 const SERIAL_GAP_MAX = 16;
 
-/** A change that is retried until it gets a reply. */
+/** A write request, which is retried until it gets a reply. */
 interface Change {
   readonly command: KeyChange | StoreChange;
   readonly session: SessionOperation;
   /**
-   * The highest log index that any client had seen when this change was first sent. It is a lower
-   * bound on the change's own index.
+   * The highest log index that any client had seen when this write was first sent. It is a lower
+   * bound on the write's own log index.
    */
   readonly highestSeenIndex: number;
   isFinished: boolean;
 }
 
 /**
- * A client with a session (Raft dissertation §6.3) and several changes in flight. If an outcome is
- * unknown, it retries with the same serial number on other nodes. Some changes go to two nodes at
- * once, and some are sent again long after their reply. Each must take effect once, and every
- * duplicate must get the original reply.
+ * A simulated client with a session (Raft dissertation §6.3) and several writes in flight. If a
+ * write's outcome is unknown, the client retries it with the same serial number on other nodes.
+ * Some writes go to two nodes at once, and some are sent again long after their reply. Each write
+ * must take effect once, and every duplicate must get the original reply.
  */
 export class SimSessionClient {
   readonly #name: string;
@@ -52,7 +55,7 @@ export class SimSessionClient {
   #isActive = true;
   #sessionId: number | null = null;
   #serial = 0;
-  /** The session's serials that have no reply yet. */
+  /** The serial numbers of this session's writes that have no reply yet. */
   readonly #unansweredSerials = new Set<number>();
   #idleUntilUs = 0;
 
@@ -81,7 +84,10 @@ export class SimSessionClient {
     });
   }
 
-  /** Sends one change after another, for as long as the session lasts. */
+  /**
+   * Schedules the next write. Each finished write calls this again, for as long as the session
+   * lasts.
+   */
   #scheduleChange(sessionId: number): void {
     this.#afterRandomDelay(this.#plan.thinkTimeMeanUs, () => {
       if (!this.#isActive || this.#sessionId !== sessionId) return;
@@ -182,7 +188,7 @@ export class SimSessionClient {
     }
   }
 
-  /** The session has expired, so all of its pending changes are abandoned. */
+  /** Abandons the pending writes of the expired session, and opens a new session later. */
   #onSessionExpired(change: Change): void {
     change.isFinished = true;
     if (this.#sessionId !== change.session.sessionId) return;

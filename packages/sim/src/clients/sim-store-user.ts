@@ -33,7 +33,7 @@ export class SimStoreUser {
   start(): void {
     this.#afterRandomDelay(this.#plan.thinkTimeMeanUs, () => {
       if (!this.#isActive) return;
-      // Usually pick the leader, which writes need. Any node can serve range reads.
+      // Prefer the leader, because only the leader accepts writes. Any node can serve range reads.
       const leader = this.#cluster.leader();
       const usesLeader = leader !== null && this.#random.chance(0.7);
       this.#target = usesLeader ? leader : this.#random.pick(this.#cluster.nodes);
@@ -69,7 +69,8 @@ export class SimStoreUser {
   #read(): void {
     const { checker, coverage, trace } = this.#cluster;
     const { highestSeenIndex, store } = checker.history;
-    // Request no sorting or limit: clients sort a paged range themselves.
+    // Request no sorting or limit. Real clients fetch a range in pages, and sort the result
+    // themselves.
     const noSortOrLimit = { sortOrder: "none", sortTarget: "key", limit: 0 } as const;
     const selection = { ...this.#workload.randomRangeSelection(), ...noSortOrLimit };
     trace.record("range", this.#target.id, this.#name);

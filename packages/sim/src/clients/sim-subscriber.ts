@@ -35,8 +35,8 @@ export class SimSubscriber {
   /** Set for the final check: the subscription is no longer cancelled at random. */
   #staysSubscribed = false;
   /**
-   * The node's status, rebuilt from full states and deltas; null until the first full state
-   * arrives.
+   * The subscriber's copy of the node's status. The stream sends a complete status (`onState`), and
+   * then the changed fields (`onDelta`). Null until the first complete status arrives.
    */
   #status: NodeStatus | null = null;
   /**
@@ -44,7 +44,7 @@ export class SimSubscriber {
    * the node restarts.
    */
   #lastEventSequence: number | null = null;
-  /** True until the stream delivers its first message, which must be a full state. */
+  /** True until the stream delivers its first message, which must be a complete status. */
   #awaitsInitialState = true;
 
   constructor(cluster: SimCluster, streams: SimStreams, random: SeededRandom) {

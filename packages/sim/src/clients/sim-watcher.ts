@@ -49,7 +49,11 @@ export class SimWatcher {
     });
   }
 
-  /** Moves the watch to the leader, and stops switching nodes. */
+  /**
+   * Moves the watch to the leader and stops switching nodes, so that the watcher can catch up. No
+   * client is created here. The method shares its name with that of the simulator's other watcher,
+   * which does need a new client to catch up.
+   */
   resumeOnNewClient(): void {
     this.#isSwitchingNodes = false;
     const leader = this.#cluster.leader();

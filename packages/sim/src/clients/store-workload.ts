@@ -21,8 +21,8 @@ import { toByteText } from "@quorate/node/internal/model/store/model-store";
 import type { StoreModel } from "@quorate/node/internal/model/store/store-model";
 
 /**
- * Limits for generated requests. TTLs are short so that every lease expires within a run. Sizes are
- * small because a snapshot may be sent at only 10 kB/s.
+ * Limits for generated requests. TTLs are short so that every lease expires within a simulation
+ * run. Sizes are small because the simulated network may transfer a snapshot at only 10 kB/s.
  */
 export const SMALL_LIMITS: RequestLimits = {
   keyBytes: 40,

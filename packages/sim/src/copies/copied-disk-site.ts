@@ -8,8 +8,8 @@ import { SimVolume } from "../disk/sim-volume.ts";
 const CHECK_INTERVAL_MS = 100;
 
 /**
- * A simulated cluster for testing copied disks: an operator snapshots, clones, reverts and moves
- * its virtual machines.
+ * A simulated cluster for testing nodes that start from a copy of a disk. Such copies arise when an
+ * operator snapshots, clones, reverts or moves the cluster's virtual machines.
  */
 export class CopiedDiskSite extends SimSite {
   readonly random: SeededRandom = this.testbed.random.fork("copies");
@@ -97,8 +97,9 @@ export class CopiedDiskSite extends SimSite {
   }
 
   /**
-   * Waits until the status of `host` shows that a peer refused it for running on a copied data
-   * directory. That refusal is recognized by its advice to run `member replace`.
+   * Waits until the status of `host` shows that a peer refused its connection because `host` runs
+   * on a copied data directory. The check looks for `member replace`, the command that the peer's
+   * error message recommends.
    */
   async untilRefused(host: SimNode): Promise<void> {
     await this.until(`${host.settings.machine} reports that it is a copy`, () =>

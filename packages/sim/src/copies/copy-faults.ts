@@ -1,6 +1,7 @@
 /*
- * Faults in which a member's data directory is moved, copied or reverted. Each starts and ends with
- * a healthy cluster, unless noted otherwise.
+ * Fault scenarios in which a member's data directory is moved, copied, or reverted to an older
+ * copy. In each scenario, `site` is the simulated cluster with its machines. Each starts and ends
+ * with a healthy cluster, unless noted otherwise.
  */
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { SimNode } from "../machine/sim-node.ts";
@@ -10,8 +11,8 @@ import { installImage } from "./copied-disk-site.ts";
 import { forkInvariantChecker } from "../disk/sim-volume.ts";
 
 /**
- * Long enough for every peer to record a restarted node's boot number, which counts how often the
- * node has started.
+ * Long enough for every peer to record a restarted node's boot number. That number is stored in the
+ * data directory and counts the node's starts, so a decrease reveals a reverted disk.
  */
 export const BOOT_NUMBER_SETTLE_MS = 2500;
 
@@ -217,8 +218,8 @@ async function runDrill(site: CopiedDiskSite): Promise<Map<SimNode, SimVolume>> 
   forkInvariantChecker(members.map(({ data }) => data));
   for (const host of members) host.start();
   await site.untilHealthy();
-  // Each election lengthens the log and raises the term, so that a copy could win the originals'
-  // votes.
+  // Force extra elections among the copies. Each election lengthens their logs and raises their
+  // term, so that a copy could later win the originals' votes.
   for (let left = random.pick([0, 4, 6]); left > 0; left--) {
     for (const host of members) host.crash();
     for (const host of members) host.start();
@@ -251,7 +252,10 @@ export async function restartOneByOne(
   await site.testbed.runFor(BOOT_NUMBER_SETTLE_MS);
 }
 
-/** Restarts a refused copy and its peers in any order. */
+/**
+ * Performs several restarts. Each one randomly picks either `copy`, a node that the cluster has
+ * refused because it runs on a copied disk, or one of `peers`.
+ */
 async function restartRandomly(
   site: CopiedDiskSite,
   copy: SimNode,

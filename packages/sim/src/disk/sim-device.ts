@@ -12,19 +12,22 @@ import { DISK_FULL_RETRY_MS } from "./sim-storage.ts";
 import type { MemberData } from "./sim-volume.ts";
 import { SimSnapshotFiles } from "./sim-snapshot-store.ts";
 
-/** The limits of a machine's disk. A run may change them at any time. */
+/**
+ * The capacity, speed and faults of a simulated machine's disk. A simulation may change them at any
+ * time.
+ */
 export class SimDevice {
   capacityBytes: number = 2 ** 40;
   /** Disk space used by other programs. */
   otherProgramsBytes = 0;
   /**
-   * Write speeds. The snapshot speed is separate, so that a run can slow it down to imitate a large
-   * store.
+   * Write speeds. Snapshots have their own speed, so that a simulation can imitate a large store by
+   * making snapshot writes slow.
    */
   readonly bytesPerMs = { log: 200_000, snapshots: 200_000 };
   /** Whether the node has set aside its emergency reserve of disk space (RESERVE_BYTES). */
   hasReserve = false;
-  /** Deletes the data directory under the running process. */
+  /** Deletes the data directory while the node is still running. */
   deleteFiles: () => void = () => undefined;
   /** Whether the current snapshot's file is deleted. The process can still read it through its handle. */
   isSnapshotLost = false;
@@ -55,7 +58,7 @@ export interface DeviceContext {
   readonly process: SimProcess;
 }
 
-/** A data directory whose writes take space and time on a device. */
+/** A simulated data directory whose writes are limited by the free space and speed of a `SimDevice`. */
 export class DeviceDirectory extends SimDirectory implements NodeDirectory {
   readonly volume: Volume;
   readonly #context: DeviceContext;
@@ -90,6 +93,7 @@ export class DeviceDirectory extends SimDirectory implements NodeDirectory {
     device.onSnapshotLossChange = (loss) => process.soon(() => onChange(loss));
   }
 
+  /** Sets the function to call when the data directory is deleted. `loss` describes what happened. */
   whenLost(onLost: (loss: string) => void): void {
     const { device, process } = this.#context;
     device.deleteFiles = () => {

@@ -7,8 +7,8 @@ import type { SimDisk } from "@quorate/node/internal/model/disk/sim-disk";
 import type { SimSnapshotFiles } from "./sim-snapshot-store.ts";
 
 /**
- * Maximum chunk size. It is far smaller than a real node's, so that even a small store takes
- * several chunks and a fault can interrupt the transfer.
+ * The most bytes that one read of the backup file returns. The limit is far below a real node's, so
+ * that even a small store takes several reads and a fault can interrupt the transfer.
  */
 const READ_MAX_BYTES = 16 * 1024;
 
@@ -24,9 +24,9 @@ export function snapshotChunks({ disk, snapshots }: VolumeContents): readonly Ui
 }
 
 /**
- * A member's old data on a simulated volume, after `quorate recover` has sealed it. Sealing sets
- * the data aside, so that a new cluster can be built from it. `seal` is the stored record of that
- * recovery.
+ * A member's data from a cluster that has lost its quorum, on a simulated volume. `quorate recover`
+ * has sealed the data: it has frozen the data and set it aside, to build a new cluster from it.
+ * `seal` is the record on disk that marks the data as sealed.
  */
 export class SimSealedData<Data extends VolumeContents> implements SealedData {
   readonly data: Data;

@@ -39,7 +39,10 @@ export function matchesSnapshotId({ snapshotId }: SnapshotName, bytes: Uint8Arra
   return contentId(bytes) === snapshotId;
 }
 
-/** The snapshot files on one node's disk, across restarts. A crash loses or tears unsynced data. */
+/**
+ * The snapshot files on one node's simulated disk. They survive restarts, but a crash may lose or
+ * corrupt unsynced data.
+ */
 export class SimSnapshotFiles {
   readonly #files = new Set<SimFile>();
 

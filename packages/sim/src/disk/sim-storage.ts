@@ -24,11 +24,11 @@ export const DISK_FULL_RETRY_MS = 500;
 /** A storage whose machine can lose power. */
 export interface CrashableStorage extends Storage {
   /**
-   * Simulates a power cut. `survivingBatchCount` is how many unsynced batches, oldest first, still
-   * reach the disk.
+   * Simulates a power cut. Of the batches that were written but not yet synced, only the oldest
+   * `survivingBatchCount` survive.
    */
   cut(survivingBatchCount: number): void;
-  /** `full`: a write is waiting for disk space. */
+  /** Returns `full` while a write is waiting for disk space. */
   state(): "ok" | "full";
   /**
    * How often the node has started. Only a storage with a real data directory records this. For
@@ -45,7 +45,10 @@ export interface SimStorageContext {
   readonly random: SeededRandom;
   readonly speed: () => DiskSpeed;
   readonly coverage: Coverage;
-  /** Called with the duration of each sync as it starts, so that a crash can be timed within it. */
+  /**
+   * Called when a sync starts, with the time that the sync will take. The simulator can then
+   * schedule a crash during the sync.
+   */
   readonly onSyncStarted: (durationUs: number) => void;
   /** Called once, when a write or sync has failed. The process exits with this reason. */
   readonly onFailure: (reason: string) => void;
@@ -80,12 +83,15 @@ export class SimStorage implements Storage {
     if (this.#batchesAwaitingSpace.length === 1) this.#writeWaitingBatches();
   }
 
-  /** `full`: a write is waiting for disk space. */
+  /** Returns `full` while a write is waiting for disk space. */
   state(): "ok" | "full" {
     return this.#batchesAwaitingSpace.length > 0 ? "full" : "ok";
   }
 
-  /** The process or the machine has died. The disk decides what happens to unsynced batches. */
+  /**
+   * Stops the storage after a process crash or a power cut. `SimDisk` determines which unsynced
+   * batches survive.
+   */
   cut(): void {
     this.#isStopped = true;
   }
@@ -130,7 +136,8 @@ export class SimStorage implements Storage {
     this.#pendingSyncCallbacks.push(done);
     const endUs = Math.max(this.#lastSyncEndUs, scheduler.nowUs + syncDurationUs(this.#context));
     this.#lastSyncEndUs = endUs;
-    // The system completes a sync even while the process is paused.
+    // Use the scheduler instead of a timer of the process, because an operating system completes a
+    // sync even while the process is paused.
     scheduler.schedule(endUs - scheduler.nowUs, () => this.#endSync());
     onSyncStarted(endUs - scheduler.nowUs);
   }

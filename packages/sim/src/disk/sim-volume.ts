@@ -25,10 +25,7 @@ export class MemberData {
   readonly disk: SimDisk;
   readonly identity: SimIdentity;
   readonly snapshots: SimSnapshotFiles;
-  /**
-   * The invariant checker of this member's lineage. A lineage is a set of members that share one
-   * log history.
-   */
+  /** Checks Raft's invariants. Members that share one log history (one lineage) share one checker. */
   checker: ClusterChecker;
   /**
    * True for a copied directory that still shares the original's `checker`, until
@@ -91,18 +88,18 @@ export function forkInvariantChecker(members: readonly MemberData[]): void {
 
 /** Hooks by which a simulation run observes the nodes that start on a blank volume. */
 export interface VolumeObserver {
-  /** The checker of the lineage that a new member belongs to. */
+  /** Returns the invariant checker for a new member whose directory is created from `plan`. */
   readonly findChecker: (plan: DirectoryPlan) => ClusterChecker;
   /**
-   * Called after each durable write by a node that has no member data yet. The call comes before
-   * the node can send a reply.
+   * Called after each durable write that a node makes outside Raft, such as while it waits to join
+   * a cluster. The call comes before the node can send a reply.
    */
   readonly onNonMemberWrite: () => void;
 }
 
 /**
- * The staging area of a restore. Writing takes several event loop iterations, so that a crash or a
- * competing restore can interrupt it.
+ * Holds an uploaded backup until the node creates its data directory from that backup. Writing
+ * takes several event loop iterations, so that a crash or a competing restore can interrupt it.
  */
 class SimRestoreStaging implements RestoreStaging {
   state: InitialState | null = null;
@@ -160,7 +157,7 @@ export class SimVolume implements WaitingDirectory, SealStore {
   /** What the node keeps across restarts while it waits to create or join a cluster. */
   record: WaitingRecord | null = null;
   member: MemberData | null;
-  /** The member's old data while `quorate recover` has set it aside, and otherwise null. */
+  /** The member's old data, after {@link seal} has frozen it for `quorate recover`. Otherwise null. */
   sealedData: SimSealedData<MemberData> | null = null;
   #recoveryPlan: RecoveryPlan | null = null;
   /**
@@ -170,6 +167,7 @@ export class SimVolume implements WaitingDirectory, SealStore {
   isSuperseded = false;
   /** Whether another volume is mounted over this one. */
   isMountedOver = false;
+  /** Holds the uploaded state while the cluster is being restored from a backup. */
   readonly stage: SimRestoreStaging = new SimRestoreStaging(() => this.#onWritten());
   readonly #observer: VolumeObserver | null;
   readonly #onWritten = (): void => this.#observer?.onNonMemberWrite();
@@ -179,6 +177,7 @@ export class SimVolume implements WaitingDirectory, SealStore {
     this.#observer = observer;
   }
 
+  /** Whether another volume is mounted over this one, and so hides it. */
   isCovered(): boolean {
     return this.isMountedOver;
   }
@@ -189,8 +188,9 @@ export class SimVolume implements WaitingDirectory, SealStore {
   }
 
   /**
-   * Freezes the member's data and sets it aside, for `quorate recover`. `seal` is the durable
-   * record of that step.
+   * Freezes the member's data by moving it from `member` to `sealedData`. `quorate recover` does
+   * this to the surviving members of a cluster that has lost its quorum. The argument is the record
+   * that is stored to mark the data as frozen.
    */
   seal(seal: Seal): void {
     const { member } = this;
@@ -211,6 +211,7 @@ export class SimVolume implements WaitingDirectory, SealStore {
     );
   }
 
+  /** The plan of the recovery that made this node a member, or null if there was none. */
   recoveredBy(): RecoveryPlan | null {
     return this.#recoveryPlan;
   }

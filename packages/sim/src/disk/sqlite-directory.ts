@@ -18,20 +18,21 @@ const WAL_HEADER_BYTES = 32;
 const WAL_FRAME_HEADER_BYTES = 24;
 /**
  * Offset of the salts in a WAL frame header. The salts are two numbers that SQLite changes whenever
- * it resets the WAL, to tell current frames from old ones. Just before the salts is the commit
- * field, which is non-zero in a transaction's last frame.
+ * it resets the WAL, to tell current frames from old ones. The four bytes before the salts are the
+ * commit field, which is non-zero only in a transaction's last frame.
  */
 const WAL_SALTS_OFFSET = 8;
 const WAL_FRAME_BYTES = WAL_FRAME_HEADER_BYTES + PAGE_BYTES;
 /**
- * When corrupting a header in the WAL, the probability of choosing the last frame before
- * {@link detectableCorruptionEnd}. That frame is favoured because damage is hardest to detect when
- * few frames follow it.
+ * When corrupting a header in the WAL, the probability of choosing the last frame in which damage
+ * can still be detected (see {@link detectableCorruptionEnd}). That frame is favoured because
+ * detection is hardest when few frames follow the damage.
  */
 const LAST_FRAME_HEADER_CHANCE = 0.5;
+/** How many random offsets to try when looking for a non-zero byte to corrupt. */
 const NONZERO_BYTE_TRIES = 30;
 
-/** The contents of the files, currently or after a crash. */
+/** A copy of the bytes of a node's database file and write-ahead log (WAL). */
 export interface DirectoryImage {
   readonly database: Buffer;
   readonly wal: Buffer;
@@ -94,7 +95,7 @@ export class SqliteDirectory {
     return this.#isCorrupted;
   }
 
-  /** Records that the database was opened, and that any damage was detected. */
+  /** Resets {@link isCorrupted}. Call it once the database has been opened and its contents checked. */
   markOpened(): void {
     this.#isCorrupted = false;
   }
@@ -246,7 +247,10 @@ export function tearWal(before: Buffer, after: Buffer, random: SeededRandom): Bu
   return torn;
 }
 
-/** The database after an interrupted checkpoint: any of the changed sectors may be present. */
+/**
+ * Simulates a crash during a checkpoint. Each sector of the returned database file comes at random
+ * from either `before` or `after`.
+ */
 export function tearDatabase(before: Buffer, after: Buffer, random: SeededRandom): Buffer {
   const torn = Buffer.from(after);
   const paddedBefore = Buffer.concat([
@@ -271,11 +275,12 @@ function changedSectors(before: Buffer, after: Buffer): number[] {
 }
 
 /**
- * The WAL offset before which corruption can be told apart from a torn write. 0 if the WAL has no
- * transaction.
- * Normally this is the start of the newest transaction. The offset is one frame earlier if the
- * preceding frame has its commit field and its salts in different sectors. A crash could write only
- * one of those sectors, which would look the same as corruption.
+ * Returns the WAL offset up to which corruption can be detected. Later damage looks like a write
+ * torn by a crash. Returns 0 if the WAL has no transaction.
+ *
+ * Normally the offset is the start of the newest transaction. But the header of the frame just
+ * before that transaction may straddle a sector boundary, between its commit field and its salts. A
+ * crash could write only one of the two sectors, so that frame is then excluded too.
  */
 function detectableCorruptionEnd(wal: Buffer): number {
   const [last, secondLast] = transactionEnds(wal).toReversed();

@@ -27,12 +27,12 @@ import { tearDatabase, tearWal } from "./sqlite-directory.ts";
 const SECOND_PROCESS_CHANCE = 0.2;
 
 interface PendingBatch {
-  /** The sequence number by which the storage loop reports that this batch is durable. */
+  /** The batch's sequence number. `StorageLoop` reports this number once the batch is durable. */
   readonly ticket: number;
   readonly batch: PersistBatch;
   readonly request: StorageRequest;
   readonly done: () => void;
-  /** Whether the batch has been written to the disk model's page cache. */
+  /** Whether the batch has been written, though not yet synced, to the in-memory model of the disk. */
   isWritten: boolean;
 }
 
@@ -67,7 +67,10 @@ class FailingWal extends WalFile {
   }
 }
 
-/** A write-ahead log that reports when it is prefilled, just before its first write. */
+/**
+ * A write-ahead log that calls `onPrefilled` after its file is filled with zeros, just before the
+ * first real write.
+ */
 class PrefillReportingWal extends WalFile {
   readonly #onPrefilled: () => void;
 
@@ -83,9 +86,12 @@ class PrefillReportingWal extends WalFile {
 }
 
 /**
- * Runs the real database code on real files in simulated time, and mirrors each write in a disk
- * model. After a restart, the recovered state must match the model. There is no storage thread: its
- * loop is called directly when a simulated sync completes.
+ * Runs the real database code on real files in simulated time. Each write is also applied to an
+ * in-memory model of the disk. After a restart, the state recovered from the files must match the
+ * model.
+ *
+ * In production, `StorageLoop` runs on its own thread, where it takes requests and answers with
+ * reports. Here it is called directly when a simulated sync completes.
  */
 export class SqliteSimStorage implements CrashableStorage {
   readonly recovered: RecoveredState;
@@ -113,7 +119,7 @@ export class SqliteSimStorage implements CrashableStorage {
   #isFull = false;
   #hasFailed = false;
   #hasCrashed = false;
-  /** An exception thrown while a storage report was being handled. */
+  /** An exception thrown while handling a report from the storage loop, kept to be rethrown later. */
   #reportHandlerError: { readonly error: unknown } | null = null;
 
   /** @throws StorageError if the storage code refuses to open the data directory. */
@@ -228,7 +234,10 @@ export class SqliteSimStorage implements CrashableStorage {
     return this.#tornImage(image);
   }
 
-  /** The data of a failed sync is on the disk either completely or in part. */
+  /**
+   * Returns the files' contents after a failed sync. The write reached the disk completely if
+   * `survivingBatchCount` is positive, and is torn otherwise.
+   */
   #imageAfterFailedSync(before: DirectoryImage, survivingBatchCount: number): DirectoryImage {
     return survivingBatchCount > 0 ? this.#directory.read() : this.#tornImage(before);
   }
@@ -272,7 +281,11 @@ export class SqliteSimStorage implements CrashableStorage {
     if (this.#reportHandlerError !== null) throw this.#reportHandlerError.error;
   }
 
-  /** Chooses which sync fails: that of the write, or the background sync after it. */
+  /**
+   * If a sync failure was injected, chooses which sync fails: the write's own sync, or the
+   * background sync that follows it. The flag `failsNextTidying` makes the next background sync
+   * fail.
+   */
   #planSyncFailure(): void {
     const { random, disk } = this.#context;
     const { trouble } = disk;
@@ -312,7 +325,8 @@ export class SqliteSimStorage implements CrashableStorage {
       return false;
     }
     if (this.#syncToFail === "none") return false;
-    // The system reports the error once. The next sync succeeds, but lost data stays lost.
+    // The operating system reports a sync error only once. The next sync succeeds, but does not
+    // bring back the lost data.
     this.#syncToFail = "none";
     this.#context.disk.trouble.failsNextTidying = false;
     this.#hasSyncFailed = true;
@@ -394,7 +408,10 @@ export class SqliteSimStorage implements CrashableStorage {
     }
   }
 
-  /** Undoes batches that were not written, because the disk was full or had already failed. */
+  /**
+   * Removes batches from the disk model that the real storage did not write, because the disk was
+   * full or had failed.
+   */
   #rollBack(batches: readonly PendingBatch[]): void {
     for (const waiting of batches) {
       if (waiting.isWritten) this.#context.disk.takeBack();

@@ -25,8 +25,8 @@ export interface EtcdContext {
   /** The newest revision that any client has seen. A linearizable read must not return an older one. */
   maxSeenRevision: number;
   /**
-   * Called for each write that has no deadline, when the first node applies it and before any reply
-   * is sent. `frontEnd` is the etcd API server that received the write.
+   * Called when a write is first applied on any node, before any reply is sent. Not called for
+   * writes that have a deadline. `frontEnd` is the etcd API server that received the write.
    */
   onExecuted: (frontEnd: FrontEnd) => void;
 }
@@ -57,6 +57,11 @@ export class CheckedCall {
     this.#call = call;
   }
 
+  /**
+   * Sends a write, and records its outcome in the ledger. Also checks the session that the API
+   * server uses to deduplicate retries: each write in flight occupies one slot in that session, and
+   * no slot may leak. Sends nothing if an identical earlier write may still take effect.
+   */
   async write(change: StoreChange): Promise<EtcdError | null> {
     const { ledger, testbed } = this.#context;
     const checkSessionSlotLeak = this.#frontEnd.beginWrite();
@@ -74,10 +79,10 @@ export class CheckedCall {
       return this.#traceError(change.kind, reply);
     }
     const revision = this.#checkHeader(change.kind, reply.header, 0);
-    // An automatic compaction may already have gone beyond the requested revision.
-    // (`compactRevision` includes automatic compactions, and `requestedCompaction` does not.) The
-    // store then rejects the compact command, but the API still reports success. The ledger tracks
-    // what the store did, so record a refusal.
+    // `requestedCompaction` is the revision of the last compaction that a client asked for.
+    // `compactRevision` can be higher, because the store also compacts automatically. If this
+    // request's revision lies between the two, the store rejects the command, but the API still
+    // reports success. The ledger tracks what the store did, so record a refusal.
     const requestedRevision = change.kind === "compact" ? change.revision : -1;
     if (requestedRevision > requestedCompaction && requestedRevision <= compactRevision) {
       ledger.recordFailure(write, "refused");

@@ -21,12 +21,18 @@ const LIVENESS_LIMIT_MS = 30_000;
 /** Small enough that the store is often full. */
 const SMALL_QUOTA = { ...DEFAULT_STORE_LIMITS, maxBytes: 8000, historyBytes: 16_000 };
 const SHORT_SESSION_TTL_MS = 1000;
+/**
+ * How many consecutive writes each node is sent after the faults end, to check that it reuses its
+ * session.
+ */
 const PROBE_WRITES = 4;
 
 /**
- * Runs one simulation of the etcd API. Each node's etcd API server is called its front end.
- * Simulated clients call every front end, alongside a native client, while nodes and connections
- * fail. After the faults end, every front end must serve again. When the clients have disconnected,
+ * Runs one simulation of the etcd API. Each node runs an etcd API server (`FrontEnd`). Simulated
+ * etcd clients call every server while nodes and connections fail. A client of Quorate's native
+ * protocol runs alongside them.
+ *
+ * After the faults end, every server must accept writes again. When the clients have disconnected,
  * each node must free the memory reserved for their calls, and close the connections over which it
  * forwarded writes to the leader.
  */
@@ -114,7 +120,10 @@ function scheduleLostForwardedReply(context: EtcdContext): void {
   testbed.after(random.below(FAULT_PHASE_MS / 2), () => (context.onExecuted = isolateFollower));
 }
 
-/** Writes and reads the same keys through the client library, so that both APIs share one history. */
+/**
+ * Uses Quorate's own client library to write and read the same keys as the etcd clients, so that
+ * the operations of both APIs are checked against each other.
+ */
 async function runNativeClient(
   program: SimProgram,
   context: EtcdContext,
@@ -141,7 +150,10 @@ async function runNativeClient(
   await client.close();
 }
 
-/** Checks that a healthy front end serves consecutive writes, and reuses its session for them. */
+/**
+ * Checks that a healthy node's etcd API server accepts consecutive writes. The server must reuse
+ * one client session, instead of opening a session for each write.
+ */
 async function checkServesWrites(context: EtcdContext, frontEnd: FrontEnd): Promise<void> {
   const { testbed, ledger } = context;
   const { id } = frontEnd.node;

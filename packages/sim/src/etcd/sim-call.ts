@@ -33,6 +33,7 @@ export class SimConnection extends EndSignal implements ClientConnection {
   readonly identity = null;
   readonly node: ServingNode;
   readonly handlers: Partial<Handlers>;
+  /** Tracks this connection's use of the node's memory budget. */
   readonly account: Account;
 
   constructor(node: ServingNode, handlers: Partial<Handlers>, name: string) {
@@ -50,8 +51,8 @@ export class SimConnection extends EndSignal implements ClientConnection {
   noteLogin(): void {}
 
   /**
-   * Runs `read`, which reads the store, at once: a simulated connection always has room for the
-   * reply.
+   * Calls `read` at once. A real connection delays reading the store until it has buffer space for
+   * the reply, but a simulated connection always has space.
    */
   whenWritable(read: () => void): void {
     read();

@@ -33,6 +33,7 @@ export class SimEtcdClient {
   readonly #context: EtcdContext;
   readonly #random: SeededRandom;
   readonly #generator: RequestGenerator;
+  /** The etcd API server (`frontEnd`) that this client uses, and the connection to that server. */
   #target: { readonly frontEnd: FrontEnd; readonly connection: SimConnection } | null = null;
   #isActive = true;
   #writeCount = 0;
@@ -65,8 +66,8 @@ export class SimEtcdClient {
       if (random.chance(0.004)) {
         for (let left = BURST_WRITES; left > 0; left--) this.#send((call) => this.#put(call));
       } else {
-        // Sometimes send a read as soon as the request completes. Right after a write, a follower
-        // is most likely to return stale data by mistake.
+        // Sometimes send a read as soon as the request completes. A bug that lets a follower return
+        // stale data is most likely to show right after a write.
         const read = (): void => this.#send(this.#randomAction(["Range"]), true);
         this.#send(this.#randomAction(REQUEST_TYPES), true, random.chance(0.3) ? read : undefined);
       }

@@ -32,18 +32,21 @@ export interface TrackedWrite {
 }
 
 /**
- * Checks clients' writes by applying the committed log to a reference model of the store. A log
- * entry is matched to a client's write by its content, not by its session. The etcd front end
- * assigns the sessions and is itself under test, so the checks must not rely on them.
+ * Checks the writes of simulated etcd clients, by applying the committed log to a reference model
+ * of the store.
+ *
+ * The node's etcd API layer tags each write with a client session, to deduplicate retries. That
+ * layer is itself under test, so the checks must not rely on its tags. A log entry is therefore
+ * matched to a client's write by its content.
  */
 export class WriteLedger {
   readonly store: StoreChecker = new StoreChecker();
-  /** How often each lease was named in a keep-alive. */
+  /** The number of committed keep-alives for each lease. */
   readonly renewalCounts: Map<LeaseId, number> = new Map();
   sessionsOpened = 0;
   readonly #coverage: Coverage;
   readonly #sessions = new SessionLedger();
-  /** The latest write for each `contentKey`. */
+  /** The latest write for each distinct content. The keys come from {@link contentKey}. */
   readonly #writesByContent = new Map<string, TrackedWrite>();
   #lastIndex = 0;
 
@@ -74,8 +77,11 @@ export class WriteLedger {
   }
 
   /**
-   * Checks that the write was executed, and that its reply matches the model's result. `answer` is
-   * in the format of a transaction result, even for a plain put or delete; null skips comparing it.
+   * Records that the client received a successful reply. Checks that the write was executed, and
+   * that the reply matches the model's result.
+   *
+   * @param answer The reply in the form of a transaction result, even for a plain put or delete. If
+   * null, only `revision` is compared.
    */
   recordAck(write: TrackedWrite, revision: number, answer: object | null): void {
     write.state = "acknowledged";

@@ -14,17 +14,18 @@ import { FaultPhase } from "../machine/testbed.ts";
 const FAULT_PHASE_MS = 30_000;
 
 /**
- * Statistics of one simulated founding (creation of a cluster), so that a test can check that the
- * intended faults occurred.
+ * Statistics of one simulated cluster bootstrap, so that a test can check that the intended faults
+ * occurred.
  */
 export interface FoundingReport {
+  /** A hash of the run's events. The same seed must produce the same hash. */
   readonly digest: string;
   /** Disks wiped before the first leader was elected. `lateWipes` counts those wiped afterwards. */
   readonly earlyWipes: number;
   readonly lateWipes: number;
   /**
-   * How many hosts ended up as a replacement member. Such a member's node id has the form
-   * `NAME.SUFFIX`.
+   * How many hosts ended up as a new member that replaces their earlier one, as happens after a
+   * disk wipe. The new member's node id has the form `NAME.SUFFIX`.
    */
   readonly replacementMemberCount: number;
   readonly writes: number;
@@ -123,8 +124,9 @@ class FoundingFaults {
     };
     site.onNonMemberWrite = (host) => {
       // Inject no fault after a node's first write to a blank disk. A wipe would make the node
-      // repeat that write, which could trigger another wipe, and so on. At the first write, the
-      // node is not a member, and has no `reservations` (promises to `init` that it will join).
+      // repeat that write, which could trigger another wipe, and so on. A write counts as the first
+      // if the node is not a member, and has not yet promised any `init` command to join its
+      // cluster. `reservations` lists those promises.
       if (host.volume.member !== null || host.volume.record?.reservations.length !== 0) {
         maybeScheduleFault(host);
       }
@@ -142,8 +144,8 @@ class FoundingFaults {
   }
 
   /**
-   * Runs several inits at once. Some are killed midway, and the messages of some arrive seconds
-   * late.
+   * Starts one or two `quorate init` commands at once. Midway, each command is either killed, or
+   * has its messages to one host delayed by up to 3 s.
    */
   #runRacingInits(): void {
     const { testbed, hosts } = this.#site;

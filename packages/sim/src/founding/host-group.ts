@@ -55,9 +55,9 @@ export interface SimCommand<Outcome> {
 }
 
 /**
- * A group of simulated hosts that run with `auto-join` and the same settings. Over one run they may
- * form several clusters, through init, restore or recovery. Raft's invariants are checked
- * separately for each cluster.
+ * A group of simulated hosts. Each host is a server that runs one node, and all run with
+ * `auto-join` and the same settings. During one simulation the hosts may form several clusters,
+ * through init, restore or recovery. Raft's invariants are checked separately for each cluster.
  */
 export abstract class HostGroup {
   readonly testbed: Testbed;
@@ -160,7 +160,10 @@ export abstract class HostGroup {
     }
   }
 
-  /** Retries a request of the client library until it succeeds. */
+  /**
+   * Sends a request from `program`, a simulated client process, and retries until the request
+   * succeeds.
+   */
   async retryUntilSuccess<T>(
     program: SimProgram,
     send: (client: SimProgram["client"]) => Promise<T>,
@@ -177,7 +180,10 @@ export abstract class HostGroup {
     return results[0] as T;
   }
 
-  /** Checks that `program` can read each of these acknowledged keys. */
+  /**
+   * Fails the run unless `program` can read all of `keys`. Pass the keys whose writes the cluster
+   * has acknowledged.
+   */
   async requireKeys(program: SimProgram, keys: readonly string[]): Promise<void> {
     const replies = await this.retryUntilSuccess(program, (client) =>
       Promise.all(keys.map((key) => client.get(key))),
@@ -194,6 +200,7 @@ export abstract class HostGroup {
     this.onNonMemberWrite(host);
   }
 
+  /** Called after each step of a host's Raft core, with the core's state before and after the step. */
   protected abstract handleStep(host: SimNode, before: RaftView, after: RaftView): void;
 
   #findOrCreateChecker({ nodeId, configuration, restored }: DirectoryPlan): ClusterChecker {

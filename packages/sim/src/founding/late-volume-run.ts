@@ -21,7 +21,10 @@ export interface LateVolumeReport {
   readonly mountsWhileWaiting: number;
   /** Volumes that were mounted too late: their host had already rejoined as a new voter. */
   readonly returnsAfterReplacement: number;
-  /** Volumes that were mounted while their node's request to join was on hold for an operator. */
+  /**
+   * Volumes that were mounted while their node was waiting for an operator to approve its request
+   * to join.
+   */
   readonly returnsWhileHeld: number;
 }
 
@@ -74,7 +77,10 @@ class VolumeFaults {
   readonly #random: SeededRandom;
   /** The volumes that are not mounted. */
   readonly #unmountedVolumes = new Map<SimNode, SimVolume>();
-  /** Each host's files on its root disk, which are hidden while its volume is mounted. */
+  /**
+   * What each host wrote to its root disk while its volume was missing. Mounting the volume hides
+   * these files.
+   */
   readonly #rootDisks = new Map<SimNode, SimVolume>();
   readonly #phase: FaultPhase;
 
@@ -123,8 +129,8 @@ class VolumeFaults {
   }
 
   /**
-   * If the cluster has replaced the host's member, wipes its volume and restarts it, as `quorate
-   * status` advises.
+   * If the member stored on the host's volume has been replaced, wipes the volume and restarts the
+   * host, as `quorate status` advises.
    */
   wipeIfReplaced(host: SimNode): void {
     if (this.#unmountedVolumes.has(host) || host.status()?.retired !== true) return;
@@ -135,8 +141,8 @@ class VolumeFaults {
   #bootWithoutVolume(host: SimNode): void {
     const site = this.#site;
     const random = this.#random;
-    // Usually do nothing unless all hosts are voters. If several hosts lack their data at once, no
-    // quorum may be left to replace them.
+    // If any host is not a voter, skip this fault 90% of the time. When several hosts lack their
+    // data at once, no quorum may be left to replace them.
     const mayBoot = site.hosts.every((one) => site.isVoter(one)) || random.chance(0.1);
     if (!mayBoot || this.#unmountedVolumes.has(host)) return;
     this.counts.lateBoots += 1;

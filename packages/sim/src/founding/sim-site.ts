@@ -19,8 +19,9 @@ const WRITE_INTERVAL_MS = 400;
 export type SimInit = SimCommand<InitResult | InitError>;
 
 /**
- * Simulates hosts with the same settings and an operator who runs `quorate init`. Checks that only
- * one cluster is created, and that it keeps acknowledged writes.
+ * Simulates bootstrapping a cluster: several hosts start with the same settings, and an operator
+ * runs `quorate init`. Checks that only one cluster is created, and that the cluster keeps its
+ * acknowledged writes.
  */
 export class SimSite extends HostGroup {
   readonly program: SimProgram;
@@ -30,8 +31,9 @@ export class SimSite extends HostGroup {
   chooseBackup: () => UploadSource | null = () => null;
   protected readonly acknowledgedKeys: string[] = [];
   /**
-   * The origin id of the cluster that has elected a leader. Each init, restore or recovery gives
-   * the cluster a new origin id.
+   * The first origin id that any leader had. An origin id identifies the init, restore or recovery
+   * that created a cluster. So a leader with a different origin id means that a second cluster was
+   * created.
    */
   #originId: string | null = null;
   #initCount = 0;
@@ -52,7 +54,10 @@ export class SimSite extends HostGroup {
     return this.acknowledgedKeys.length;
   }
 
-  /** Runs the real `init` on a machine of its own, with one listed node as its endpoint. */
+  /**
+   * Starts the production code of `quorate init` on a separate simulated machine. The command
+   * connects to the node at `endpoint`.
+   */
   init(timeoutMs: number, endpoint: string = simAddress("n1")): SimInit {
     const [backup, wallMs] = [this.chooseBackup(), this.wallMs];
     return this.launch(
@@ -164,8 +169,8 @@ export class SimSite extends HostGroup {
   }
 
   /**
-   * Checks that all initial members have the same origin id. Otherwise they would reject each
-   * other's connections.
+   * Called when a host writes to its disk. Checks that all initial members have stored the same
+   * origin id. Otherwise they would reject each other's connections.
    */
   protected override handleWrite(host: SimNode): void {
     const origins = this.hosts.flatMap(
@@ -181,7 +186,7 @@ export class SimSite extends HostGroup {
 
   protected handleStep(host: SimNode, before: RaftView, after: RaftView): void {
     if (after.role !== "leader") return;
-    // A cluster that was made with --bootstrap has no origin at first.
+    // A cluster that was started with `--bootstrap` has no origin id until its leader proposes one.
     const origin = after.origin?.id ?? null;
     this.#originId ??= origin;
     requireInvariant(

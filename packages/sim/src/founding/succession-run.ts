@@ -17,7 +17,10 @@ import { HostGroup } from "./host-group.ts";
 
 const CLIENTS = 3;
 
-/** Statistics of a run, so that a test can check that the intended situations occurred. */
+/**
+ * Statistics of one simulation in which a restore or recovery replaces a cluster with a successor.
+ * A test uses them to check that the intended situations occurred.
+ */
 export interface SuccessionReport {
   /**
    * Split-brain writes: those that the old cluster acknowledged after a restore or recovery had
@@ -46,10 +49,12 @@ export interface SuccessionOptions {
 /**
  * Runs one seeded simulation of disaster recovery. Once or twice, some hosts are restored from a
  * backup or recovered from quorum loss. The other hosts keep their old data, and later return.
- * Each restore or recovery creates a successor cluster that replaces the old cluster. Each cluster
- * in this series is called a lineage, and has a unique id, its `origin`. Members of different
+ *
+ * Each restore or recovery replaces the cluster with a new one, its successor. "Lineage" means one
+ * such generation of the cluster, and `origin` is a lineage's unique id. Members of different
  * lineages must not talk to each other, and no client may go back to an earlier lineage. In the
  * end, every old member must have stopped, and every client must use the last lineage.
+ *
  * @throws InvariantViolation
  */
 export async function simulateSuccession(
@@ -86,7 +91,7 @@ class SuccessionRun extends HostGroup {
    * revisions, so a reply's revision shows which lineage sent it.
    */
   readonly #successorStartRevisions: number[] = [];
-  /** Disks that were taken out at a restore. */
+  /** The old cluster's disks, which were swapped for empty ones before a restore. */
   readonly #removedDisks: (readonly [SimNode, SimVolume])[] = [];
 
   constructor(seed: number, options: SuccessionOptions) {
@@ -170,7 +175,10 @@ class SuccessionRun extends HostGroup {
     for (const [host] of restored) host.start();
   }
 
-  /** These hosts have old data: they must stop by themselves, and join once they are wiped. */
+  /**
+   * Starts hosts that still have a replaced cluster's data, and waits until they stop by
+   * themselves. Then wipes their disks, and waits until they have joined the successor.
+   */
   async #awaitStopThenWipeAndRejoin(hosts: readonly SimNode[]): Promise<void> {
     for (const host of hosts) host.start();
     await this.until("every old member stops", () =>

@@ -73,6 +73,10 @@ export class DiskFaultHarness {
     device.otherProgramsBytes += device.freeBytes(node.data) - freeBytes;
   }
 
+  /**
+   * Runs the simulation until `isDone` returns true. Fails the test if that takes more than
+   * `limitMs`. `what` describes the condition in the failure message.
+   */
   async requireWithin(what: string, isDone: () => boolean, limitMs: number): Promise<void> {
     const isDoneInTime = await this.testbed.runUntil(isDone, limitMs);
     requireInvariant(isDoneInTime, "Liveness", () => `not within ${limitMs} ms: ${what}`);
@@ -130,8 +134,8 @@ export class DiskFaultHarness {
   }
 
   /**
-   * Requires that a linearizable read at `node` through etcd's API gets a prompt reply, even if it
-   * is an error.
+   * Sends `node` a linearizable read through the etcd API, and fails the test unless the node
+   * replies within the client's timeout. An error counts as a reply.
    */
   async requirePromptEtcdReply({ servingNode, id }: SimNode): Promise<void> {
     assert(servingNode !== null, `${id} is down`);

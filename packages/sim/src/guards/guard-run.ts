@@ -55,7 +55,10 @@ const foreignFile: Scenario = async (harness, random) => {
   await harness.requireHealthy();
 };
 
-/** Keys or their old revisions outgrow some of the disks. */
+/**
+ * Some members have small disks, and the stored keys or their old revisions grow too large for
+ * those disks.
+ */
 const smallDisks: Scenario = async (harness, random) => {
   const smallDiskNodes = harness.leaderAndFollowers.slice(random.below(3));
   for (const node of smallDiskNodes) deviceOf(node).capacityBytes = random.between(20, 28) * MIB;
@@ -89,7 +92,10 @@ const stuckMember: Scenario = async (harness, random) => {
   await harness.requireHealthy();
 };
 
-/** A clean-up job deletes the snapshots of some members, which may be idle. */
+/**
+ * An external clean-up job deletes some members' snapshot files. Those members must write new
+ * snapshots, even if no more writes arrive.
+ */
 const lostSnapshots: Scenario = async (harness, random) => {
   await harness.requireSuccess("a load", harness.write("data/", MIB));
   await harness.testbed.runFor(2000);

@@ -18,16 +18,16 @@ const DISK_SYNC_MS = 1;
 interface Machine {
   readonly volume: SimVolume;
   /**
-   * Whether the scenario expects this node to discover that its log has diverged from its peers'.
-   * It then exits instead of failing the run.
+   * Whether the scenario expects this node to discover that its log has diverged from its peers'
+   * logs. If true, that discovery makes the node exit. If false, it fails the simulation.
    */
   readonly expectsLogDivergence: boolean;
   start(): void;
 }
 
 /**
- * The extra steps of a process with `auto-join`: creating a cluster, joining one, and taking part
- * in a recovery.
+ * Simulates the `auto-join` setting for one process. With that setting, a node bootstraps a cluster
+ * or joins one by itself, and can take part in `quorate recover`.
  */
 export class AutoJoin {
   waitingNode: WaitingNode | null = null;
@@ -42,8 +42,9 @@ export class AutoJoin {
   }
 
   /**
-   * Runs the production `WaitingNode` until the volume holds a member's data, or the process dies.
-   * A waiting node is a server that is not yet a member of a cluster.
+   * Runs the production `WaitingNode`, the server that runs while a node is not yet a cluster
+   * member. Returns once the node has joined and stored its data on the simulated volume, or the
+   * process has died.
    */
   async runUntilMember(): Promise<void> {
     const { settings, process, isAlive } = this.#boot;
@@ -68,7 +69,7 @@ export class AutoJoin {
     }
   }
 
-  /** Creates the auto-join hooks for a process whose volume holds a member's data. */
+  /** Creates the options and callbacks that `auto-join` adds to a node that is already a member. */
   createHooks({ plan }: MemberData): AutoJoinHooks {
     const { settings, exit } = this.#boot;
     const { volume } = this.#machine;
@@ -95,9 +96,11 @@ export class AutoJoin {
   }
 
   /**
-   * Creates the component that answers the requests of `quorate recover`. Returns undefined unless
-   * the volume has `sealedData`: a log and snapshot that were frozen for a recovery. The volume's
-   * staging area for restores (`stage`) is passed only to reuse its simulated disk sync delay.
+   * Creates the component that answers `quorate recover` on a sealed node: a node whose log and
+   * snapshot (`sealedData`) were frozen for a recovery. Returns undefined if the node is not
+   * sealed.
+   *
+   * `stage` is the volume's staging area for restores. Only its simulated sync delay is used here.
    */
   #createSealedNode({ sealedData, stage }: SimVolume): SealedNode | undefined {
     if (sealedData === null) return undefined;

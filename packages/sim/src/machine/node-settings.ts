@@ -60,7 +60,10 @@ export interface SimWorld {
   readonly promiseLoop: PromiseLoop;
   readonly random: SeededRandom;
   readonly componentOverrides: NodeParts;
-  /** Byte streams; null if the run sends whole messages over `network`. */
+  /**
+   * Simulated connections that carry bytes, like TCP. Null if the run instead sends whole messages
+   * over `network`.
+   */
   readonly streams: SimStreams | null;
   readonly network?: SimNetwork;
   readonly leaseTimeChecker?: LeaseTimeChecker;
@@ -70,7 +73,9 @@ export interface SimWorld {
 
 /** How a node takes and sends snapshots. */
 export interface SnapshotSettings {
+  /** The minimum growth of the log, in bytes, that triggers a snapshot. */
   readonly logBytes: number;
+  /** The maximum size of one chunk of a snapshot that is sent to a peer. */
   readonly pieceMaxBytes: number;
   readonly sendBytesPerSecond: number;
   /** Probability that a received snapshot is corrupt and must be sent again. */
@@ -81,6 +86,7 @@ export interface SnapshotSettings {
 export interface ServingNode {
   readonly id: NodeId;
   readonly process: SimProcess;
+  /** The node's components, wired together. */
   readonly assembly: NodeAssembly;
   readonly budget: MemoryBudget;
 }
@@ -103,7 +109,7 @@ interface NodeTuning {
   readonly diskSpeed: () => DiskSpeed;
   /** Mean duration of one event loop iteration. */
   readonly loopIterationMeanUs: () => number;
-  /** The directory of a real database; null to use the storage model. */
+  /** The directory of a real SQLite database, or null to use simulated storage. */
   readonly sqliteDirectory: SqliteDirectory | null;
 }
 
@@ -142,8 +148,12 @@ export interface NodeSettings extends NodeTuning {
   readonly advertisedAddress?: string;
   readonly clusterId?: string;
   readonly initialCluster: readonly MemberAddress[];
-  /** If present, the node runs with `auto-join`, and may start on a blank volume. */
+  /**
+   * If present, the node runs with the `auto-join` setting, and may start with an empty data
+   * directory. The value holds the callbacks through which the simulation observes such a node.
+   */
   readonly autoJoin?: VolumeObserver;
+  /** How long a member that lost its data must be silent before it is replaced automatically. */
   readonly autoReplaceMs?: number;
   /**
    * A disk with limited space and speed. By default the disk is unlimited, and the node cannot
@@ -171,7 +181,7 @@ export interface NodeSettings extends NodeTuning {
   readonly onStorageFailed?: () => void;
 }
 
-/** One start of a node: the context that its process has before it opens any data. */
+/** The context of a newly started node process, before the process opens its stored data. */
 export interface BootContext {
   readonly world: SimWorld;
   readonly settings: NodeSettings;

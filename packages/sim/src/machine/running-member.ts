@@ -21,8 +21,8 @@ import type { MemberData } from "../disk/sim-volume.ts";
 import { forkInvariantChecker } from "../disk/sim-volume.ts";
 
 /**
- * A member from its start to its crash: the real Raft driver, core and store, observed by its
- * cluster's invariant checker.
+ * One run of a simulated cluster member, from its start until it crashes. The member runs the real
+ * Raft driver, Raft core and store, and the cluster's invariant checker observes them.
  */
 export class RunningMember {
   readonly process: SimProcess;
@@ -93,9 +93,9 @@ export class RunningMember {
     const { id, disk, checker } = this.data;
     checker.eventLoopTurnEnded(id);
     this.#checkLease();
-    // Check that a leader with a full disk rejects writes. That is the job of the server's request
-    // router, which runs only if the network is simulated as byte streams. If the simulation passes
-    // whole messages instead, `fabric.servingNode` is null, and the check is skipped.
+    // Check that a leader with a full disk rejects writes. The server's request router does the
+    // rejecting, so skip the check if the node runs no server. That is the case when the simulated
+    // network passes whole messages instead of byte streams.
     if (this.#core === null || this.fabric.servingNode === null) return;
     this.#fullDiskChecker.checkAfterTurn(disk.trouble.isFull, this.#core);
   }
@@ -172,8 +172,9 @@ export class RunningMember {
     );
     this.#core = core;
     checker.nodeStarted(id, core);
-    // Skip the per-step checks for a deliberately broken core: they would fail first, leaving the
-    // other checkers untested.
+    // Tests substitute a deliberately broken Raft core to prove that the checkers catch its bug.
+    // The checks of each Raft step would catch the bug first, leaving the other checkers untested.
+    // So skip the step checks for such a core, unless the test asks for them with `judgesSteps`.
     const checksSteps =
       componentOverrides.createCore === undefined || componentOverrides.judgesSteps === true;
     if (checksSteps) checker.startCheckingSteps(core, args[0]);

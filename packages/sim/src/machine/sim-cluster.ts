@@ -26,7 +26,7 @@ import { simAddress } from "../network/sim-fabric.ts";
 /** Maximum delay until the other nodes learn that a process has exited. */
 const PEER_DOWN_NOTICE_MAX_US = 30_000;
 
-/** Delay before restarting a process whose start was refused, or that exited by itself. */
+/** Delay before trying again to start a node that could not start because its disk was not writable. */
 const START_RETRY_US = 200_000;
 const RESTART_MEAN_US = 200_000;
 
@@ -40,7 +40,7 @@ const SNAPSHOT_PROGRESS_POLL_US = 1_000_000;
  */
 const SNAPSHOT_RATE_MIN = 100_000;
 
-/** Maximum clock drift with lease reads, in thousandths. */
+/** Maximum clock drift, in parts per thousand, in runs that use leader leases for reads. */
 const LEASE_READ_DRIFT_MAX_PER_MILLE = 47;
 /** Without lease reads, clocks run at half to double speed. */
 const CLOCK_RATE_MAX = 2;
@@ -80,6 +80,7 @@ export class SimCluster implements SimWorld {
   readonly #clockRandom: SeededRandom;
   /** The folder of the nodes' real SQLite databases. Null if storage is simulated in memory. */
   readonly #sqliteFolder: string | null;
+  /** Decides whether a crash is a power failure, or ends only the process. */
   readonly #powerRandom: SeededRandom;
   #haveFaultsEnded = false;
 
@@ -153,7 +154,10 @@ export class SimCluster implements SimWorld {
     return this.nodes.find((node) => node.id === id) ?? null;
   }
 
-  /** If the disk is not writable, the start is refused and retried later. */
+  /**
+   * Starts a node. The start fails if the node's disk is read-only, and may fail if the disk is
+   * full. A failed start is retried later.
+   */
   start(node: SimNode): void {
     if (node.isRunning || node.isDataLost) return;
     const { isReadOnly, isFull } = node.disk.trouble;
@@ -170,9 +174,13 @@ export class SimCluster implements SimWorld {
     node.start();
   }
 
-  /** Crashes one machine. A random prefix of its unsynced batches survives. */
+  /**
+   * Crashes one machine. Of the write batches that were not yet synced, a random number survive,
+   * oldest first.
+   */
   crash(node: SimNode): void {
-    // A crash after the fault phase does not count toward fault coverage.
+    // A run injects faults only until `endFaults` is called. A later crash is not counted in the
+    // coverage statistics.
     const isFault = node.isRunning && !this.#haveFaultsEnded;
     const lostBatches = this.#killProcess(node);
     if (!isFault) return;
@@ -260,7 +268,7 @@ export class SimCluster implements SimWorld {
       .every((members) => hasQuorum(members, isAvailable) && members.staging.every(isAvailable));
   }
 
-  /** Whether the others can permanently continue without `node`. */
+  /** Whether the other nodes could keep a quorum if `node` were lost for good. */
   #canAffordToLose(node: SimNode): boolean {
     if (
       node.isDataLost ||
@@ -380,9 +388,9 @@ export class SimCluster implements SimWorld {
   }
 
   /**
-   * Corrupts a server's log or its snapshot. At its next start, the server truncates a corrupt log,
-   * but fails on a corrupt snapshot. So this method does nothing unless the other servers form a
-   * quorum on their own.
+   * Corrupts a server's log or its snapshot. Either way the server loses data: at its next start it
+   * truncates a corrupt log, and it cannot start with a corrupt snapshot. So this method does
+   * nothing unless the other servers form a quorum on their own.
    */
   #corruptLogOrSnapshot(node: SimNode): void {
     const { disk } = node;

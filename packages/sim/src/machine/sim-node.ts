@@ -53,8 +53,8 @@ export class SimNode {
   settings: NodeSettings;
   volume: SimVolume;
   /**
-   * If true, the node stops when a leader's log conflicts with its committed entries. Otherwise
-   * such a conflict fails the run.
+   * If true, the test expects that a leader's log may conflict with this node's committed entries,
+   * and the node just stops when that happens. Otherwise such a conflict fails the simulation.
    */
   expectsLogDivergence = false;
   readonly #world: SimWorld;
@@ -106,8 +106,8 @@ export class SimNode {
   }
 
   /**
-   * The node's networked server. Null unless the node is running as a member and the run simulates
-   * connections as byte streams, instead of delivering whole messages.
+   * The server that accepts the node's connections. Null unless the node is running as a member,
+   * and the simulated network (the `fabric`) carries byte streams instead of whole messages.
    */
   get servingNode(): ServingNode | null {
     return this.#runningMember?.fabric.servingNode ?? null;
@@ -163,14 +163,18 @@ export class SimNode {
     return this.isPaused && (this.#runningMember?.pendingMembershipChanges ?? 0) > 0;
   }
 
-  /** Whether the node still has every entry that it acknowledged, and so counts in an election. */
+  /**
+   * Whether the node still has every entry that it acknowledged, and so can be relied on to help
+   * elect a leader. `voteFloor` is set while the log lacks entries that were lost to corruption.
+   */
   get hasAllAckedEntries(): boolean {
     return !this.#isDataLost && !this.#isCorrupted && this.disk.voteFloor === null;
   }
 
   /**
    * Deletes this stopped node's data directory. The node never starts again, because its peers
-   * would reject a member that returns with an empty directory.
+   * would reject a member that returns with an empty directory. The exception is a test with
+   * `admitsWiped`, a deliberate bug that lets such a member return.
    */
   wipe(): void {
     assert(this.#runningMember === null, `${this.id} is still running`);
@@ -192,8 +196,8 @@ export class SimNode {
   }
 
   /**
-   * Corrupts the stopped node's snapshot but keeps its checksums valid, as a bug or a deliberate
-   * edit would. Returns whether the node has a snapshot.
+   * Forges the stopped node's snapshot: changes its contents but keeps its checksums valid, as a
+   * bug or a deliberate edit would. Returns whether the node has a snapshot.
    */
   corruptSnapshotWithValidChecksums(): boolean {
     const { lastIncludedIndex, lastIncludedTerm } = this.disk.snapshot;
@@ -307,7 +311,7 @@ export class SimNode {
     this.volume = volume;
   }
 
-  /** No sync completes for this long. The node still replies, but persists nothing. */
+  /** Blocks every fsync for `durationMs`. The node still replies, but persists nothing. */
   stallDisk(durationMs: number): void {
     this.#world.trace.record("disk stall", this.host, durationMs);
     this.data.disk.trouble.stalledUntilUs = this.#world.scheduler.nowUs + durationMs * 1000;
@@ -340,7 +344,8 @@ export class SimNode {
   }
 
   /**
-   * A client's write. Returns false if the node is not listening. After a crash, no reply comes.
+   * Submits a client's write. Returns false if the node is not listening. If the node crashes
+   * first, the callback is never called.
    */
   propose(command: Uint8Array, answer: (outcome: ProposalOutcome<KvResult>) => void): boolean {
     const running = this.#listeningMember;
@@ -421,8 +426,8 @@ export class SimNode {
   }
 
   /**
-   * A client's linearizable read. Returns false if the node is not listening. After a crash, no
-   * reply comes.
+   * Submits a client's linearizable read. Returns false if the node is not listening. If the node
+   * crashes first, the callback is never called.
    */
   read(key: Uint8Array, answer: (answer: ReadAnswer) => void): boolean {
     return this.#afterReadBarrier(({ stateMachine }, outcome) => {
@@ -445,7 +450,10 @@ export class SimNode {
     });
   }
 
-  /** Opens a watch, as a connection would. Null if the node is not listening. */
+  /**
+   * Opens a watch directly on the node, without a client connection. Null if the node is not
+   * listening.
+   */
   watch(request: WatchRequest, readDelayUs: () => number): SimWatch | null {
     const running = this.#listeningMember;
     const hub = running?.fabric.watches ?? null;

@@ -70,7 +70,7 @@ export class SimProcess implements Clock {
     return this.nowMs() + this.#suspendedMs + currentSuspensionMs;
   }
 
-  /** {@link bootMs} at the resolution that the system reports. */
+  /** {@link bootMs}, rounded down to the resolution of Linux's /proc/uptime. */
   uptimeMs(): number {
     return Math.floor(this.bootMs() / UPTIME_RESOLUTION_MS) * UPTIME_RESOLUTION_MS;
   }

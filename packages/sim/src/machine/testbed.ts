@@ -15,9 +15,12 @@ const CHECK_INTERVAL_MS = 20;
 /** Simulated time and a network, shared by several clusters and the programs that use them. */
 export class Testbed implements SimWorld {
   readonly scheduler: SimScheduler = new SimScheduler();
+  /** Counts how often the run reached each situation of interest. */
   readonly coverage: Coverage = new Coverage();
+  /** Lets promises settle between simulated events. */
   readonly promiseLoop: PromiseLoop = new PromiseLoop();
   readonly trace: Trace;
+  /** The simulated network connections. */
   readonly streams: SimStreams;
   readonly random: SeededRandom;
   /**

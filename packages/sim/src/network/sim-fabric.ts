@@ -49,9 +49,9 @@ export const SIM_CONNECTIONS_MAX = 40;
 export const SIM_CLUSTER_ID = "simulated";
 
 /**
- * The parts of a simulated node that are the same for both fabrics. A fabric is the way in which
- * nodes communicate: by whole messages ({@link messageFabric}) or by byte streams
- * ({@link streamFabric}).
+ * The parts from which a simulated node is built. There are two ways to build and connect nodes,
+ * called fabrics. With {@link messageFabric}, nodes exchange whole Raft messages. With
+ * {@link streamFabric}, nodes use simulated TCP byte streams.
  */
 export interface NodeComponents extends BootContext {
   readonly config: RaftConfig;
@@ -72,9 +72,15 @@ export interface NodeFabric {
    * node's port.
    */
   readonly watches: WatchHub | null;
-  /** Null if the node has no port. */
+  /**
+   * The running server, with its process and memory budget. Null with {@link messageFabric}, whose
+   * nodes listen on no port.
+   */
   readonly servingNode: ServingNode | null;
-  /** Starts listening and participating, once the state is restored. */
+  /**
+   * Starts Raft, and listens on the node's port if there is one. Call it once the state is
+   * restored.
+   */
   begin(): void;
   /** Reports a lost connection to `peer`, for a fabric that cannot detect this itself. */
   peerDown(peer: NodeId, refused: boolean): void;

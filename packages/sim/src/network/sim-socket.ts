@@ -29,7 +29,7 @@ export interface SocketNetwork {
   readMaxBytes(socket: SimSocket): number;
   /** How many of `count` available bytes are delivered as one chunk. */
   pickChunkSize(count: number): number;
-  /** Calls `fn` in the socket's process. */
+  /** Calls `fn` after `delayUs` microseconds, in the simulated process that owns the socket. */
   schedule(socket: SimSocket, delayUs: number, fn: () => void): void;
 }
 

@@ -17,8 +17,8 @@ const SLOW_READ_BYTES = 600;
 const SLOW_READ_MEAN_US = 3_000;
 
 /**
- * Segment size when bandwidth is limited: small, so that connections sharing a link interleave
- * every few packets.
+ * The size of a TCP segment when bandwidth is limited. It is small, so that connections that share
+ * the bandwidth take turns every few packets.
  */
 const LIMITED_SEGMENT_BYTES = 4096;
 
@@ -81,7 +81,10 @@ export class SimStreams implements SocketNetwork {
   readonly #hosts = new Map<string, Host>();
   readonly #pipes = new Map<SimSocket, Pipe>();
   readonly #blockedRoutes = new Set<string>();
-  /** Bandwidth limits are not faults, so {@link endFaults} leaves them in place. */
+  /**
+   * Simulates each machine's bandwidth limit. These limits are not faults, so {@link endFaults}
+   * leaves them in place.
+   */
   readonly links: SimLinks;
   faults: StreamFaults;
 

@@ -23,8 +23,10 @@ interface PermissionPeriod {
 }
 
 /**
- * Every state of users and permissions that the log has produced so far. Checks the replies that
- * clients receive against these states.
+ * The history of users and permissions in a simulated cluster. It checks the replies that clients
+ * receive against two invariants:
+ * - "Permissions Hold": a client never receives data that it has no permission to read.
+ * - "Permitted Is Served": a client that has permission is never denied.
  */
 export class AccessTimeline {
   #current: PermissionPeriod = { model: new AccessModel(), fromRevision: 0, toRevision: Infinity };
@@ -58,15 +60,19 @@ export class AccessTimeline {
   }
 
   /**
-   * Checks that a watcher was allowed to receive the event at `revision`. Events from before the
-   * permission was granted are allowed. Events from after the permission was revoked are not.
+   * Checks that a watcher was allowed to receive the event at `revision`. A watcher with permission
+   * may replay history, so events from before the permission was granted are allowed. Events from
+   * after the permission was revoked are not.
    */
   checkWatchEvent(attempt: AccessAttempt, revision: number): void {
     const periods = this.#periods.filter(({ toRevision }) => revision <= toRevision);
     this.#requireAllowed(attempt, periods, `got the change of revision ${revision}`);
   }
 
-  /** A request may be denied only if it lacked its permission at some time since it was sent. */
+  /**
+   * Checks a denial. A request may be denied only if its sender lacked the permission at some time
+   * after sending it.
+   */
   checkDenial(
     { sender, principal, requiredAccess, sentInPeriod }: AccessAttempt,
     why: string,

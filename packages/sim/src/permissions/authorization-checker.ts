@@ -16,18 +16,23 @@ const DENIAL_CODES: ReadonlySet<string> = new Set(["permissionDenied", "unauthen
 
 /** Checks that the store allows or denies each logged command exactly as the reference model does. */
 export class AuthorizationChecker {
+  /** The history of users and permissions. Its `model` is the reference model in its latest state. */
   readonly timeline: AccessTimeline = new AccessTimeline();
-  /** The sender of each value. Clients register a value here before they put it. */
+  /**
+   * Maps the value of each put to the principal (the authenticated identity) that sent the put.
+   * Simulated clients add the entry before they send the put.
+   */
   readonly senderByValue: Map<string, Principal> = new Map();
-  /** The values that were written. */
+  /** The values of the puts that took effect. */
   readonly writtenValues: Set<string> = new Set();
   readonly #coverage: Coverage;
   #lastCheckedIndex: LogIndex = 0;
   readonly #sessionOwners = new Map<number, string | null>();
+  /** The session ID and serial number of every command so far. A repeated pair identifies a retry. */
   readonly #seenSerials = new Set<string>();
   readonly #leaseOwners = new Map<LeaseId, string | null>();
   readonly #leaseOfKey = new Map<string, LeaseId | null>();
-  /** The changes that the model has not applied yet. */
+  /** The key changes that the store has reported, and that this checker has not processed yet. */
   #pendingEvents: WatchEvent[] = [];
   #revision = 0;
 
@@ -40,7 +45,10 @@ export class AuthorizationChecker {
     this.#pendingEvents.push(event);
   }
 
-  /** Checks each entry when the first node applies it. */
+  /**
+   * Call whenever a node applies an entry. Each entry is checked only once, for the first node that
+   * applies it.
+   */
   checkEntry({ index, data }: LogEntry, result: KvResult | null, machine: KvStateMachine): void {
     if (index <= this.#lastCheckedIndex || result === null) return;
     this.#lastCheckedIndex = index;
@@ -96,9 +104,11 @@ export class AuthorizationChecker {
   }
 
   /**
-   * Whether the store must authorize the command now. It need not for a retry, which gets the
-   * cached result of the first attempt. Nor need it for a command in an expired session, which is
-   * not executed.
+   * Whether the store must check the command's permissions. Two kinds of command are not executed,
+   * and so need no check:
+   * - A retry. It gets the cached result of the first attempt, or `serialDropped` if that result
+   * has been discarded.
+   * - A command in an expired session.
    */
   #needsAuthorization({ session }: LoggedCommand, { kind }: KvResult): boolean {
     const serial = session === null ? null : `${session.sessionId}/${session.serial}`;

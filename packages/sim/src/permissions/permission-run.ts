@@ -16,13 +16,13 @@ import { AuthorizationChecker } from "./authorization-checker.ts";
 const CLUSTER_ID = "main";
 const FAULT_PHASE_MS = 6000;
 const LIVENESS_LIMIT_MS = 30_000;
-/** How long a program keeps using a certificate that has been replaced, on average. */
+/** The mean time for which a client keeps using its old certificate after the admin has replaced it. */
 const MEAN_RENEWAL_DELAY_MS = 400;
 
 /**
- * Users write, read and watch while their permissions and certificates change, and while nodes and
- * connections fail. Then the faults end, every user is granted all permissions, and each user's
- * requests must succeed.
+ * Runs a simulation that tests access control. Users write, read and watch while their permissions
+ * and certificates change, and while nodes and connections fail. Then the faults end, every user is
+ * granted all permissions, and each user's requests must succeed.
  */
 export async function runPermissions(testbed: Testbed, plan: SimulationPlan): Promise<void> {
   testbed.coverage.add("permissionRuns");
@@ -78,8 +78,8 @@ async function requireEventually(
 }
 
 /**
- * The admin client, and one client program per user. Some time after a user's certificate is
- * replaced, that user's program restarts with the new one.
+ * The simulated client programs: one for the admin, and one per user. Some time after the admin
+ * replaces a user's certificate, that user's program restarts with the new certificate.
  */
 class AccessClients {
   readonly admin: SimAccessAdmin;

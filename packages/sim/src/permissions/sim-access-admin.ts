@@ -16,11 +16,14 @@ export class SimAccessAdmin {
   readonly program: SimProgram;
   readonly #issuer: Issuer;
   /**
-   * The serial number of each user's newest certificate. The change that registers it may never
-   * have been applied.
+   * The serial number of each user's newest certificate. The cluster may not know that certificate,
+   * because the `addCertificate` request may have failed.
    */
   readonly #newestSerialByUser = new Map<string, number>();
-  /** Permissions that may be in force, and so are worth revoking. */
+  /**
+   * Permissions that this administrator has tried to grant. Random revocations are picked from this
+   * list.
+   */
   readonly #revocableGrants: { readonly role: string; readonly span: KeySpan }[] = [];
   #isMakingRandomChanges = true;
   /** Set once authentication is enabled and every user may do everything. */

@@ -14,7 +14,7 @@ const WATCH_MEAN_MS = 800;
 /** State shared by all simulated users. */
 export interface UserContext {
   readonly checker: AuthorizationChecker;
-  /** Recently granted leases, which everybody tries to use. */
+  /** Recently granted leases. Every simulated user tries to use them, whichever user created them. */
   readonly leases: LeaseId[];
   /** The values whose writes were reported as not applied. */
   readonly notAppliedValues: Set<string>;
@@ -27,7 +27,7 @@ export interface UserContext {
 export class SimAccessUser {
   readonly program: SimProgram;
   readonly principal: Principal;
-  /** How many writes were acknowledged, reads served and changes delivered. */
+  /** The numbers of acknowledged writes, successful reads and received watch events. */
   readonly successCounts: Record<"writes" | "reads" | "events", number> = {
     writes: 0,
     reads: 0,
@@ -35,8 +35,8 @@ export class SimAccessUser {
   };
   readonly #context: UserContext;
   /**
-   * The period in which this client started. The checker divides the run into periods, one for each
-   * state of the users and permissions.
+   * The checker divides the simulation into numbered periods. A new period begins whenever the
+   * users or permissions change. This is the number of the period in which this client started.
    */
   readonly #startPeriod: number;
   #valueCount = 0;
@@ -75,7 +75,10 @@ export class SimAccessUser {
     };
   }
 
-  /** Returns null if the request failed. */
+  /**
+   * Returns the request's result, or null if the request failed. If access was denied, also checks
+   * that the denial was justified.
+   */
   async #awaitAndCheckFailure<Result>(
     attempt: AccessAttempt,
     request: Promise<Result>,
@@ -96,8 +99,8 @@ export class SimAccessUser {
     } else if (code === "unauthenticated") {
       coverage.add("credentialsDenied");
       // Requests can share a connection attempt or a session, so this error may date from an
-      // earlier request. It is therefore justified if the credential was invalid at any time since
-      // this client started.
+      // earlier request. Accept the error as correct if the client's certificate was invalid at any
+      // time since the client started.
       timeline.checkDenial(
         { ...attempt, requiredAccess: { reads: [], writes: [] }, sentInPeriod: this.#startPeriod },
         message,
@@ -184,9 +187,9 @@ export class SimAccessUser {
   }
 
   /**
-   * Sends a random lease request, or tries an admin request. The reply is not checked here, because
-   * a lease's permissions depend on the keys attached to it when the request is applied. The
-   * {@link AuthorizationChecker} checks that from the log.
+   * Sends a random lease request or admin request. The reply is not checked here, because the
+   * permissions needed to use a lease depend on which keys are attached to the lease when the
+   * request is applied. The {@link AuthorizationChecker} checks these requests from the Raft log.
    */
   async #sendLeaseOrAdminRequest(): Promise<void> {
     const { client, random } = this.program;

@@ -19,9 +19,11 @@ function keysOnDisk(data: MemberData): Set<string> {
 }
 
 /**
- * Checks that a cluster recovered from quorum loss starts with the data that the surviving members
- * had. Each recovery begins a new cluster history, called a lineage. Its `Origin` record has the
- * lineage's id and its initial members (`founders`).
+ * Checks that a cluster that is recovered after quorum loss starts with the data of the surviving
+ * members (the survivors).
+ *
+ * Each recovery creates a new cluster, which an `Origin` describes: `id` identifies the cluster,
+ * and `founders` lists its initial members.
  */
 export class RecoveryChecks {
   /**
@@ -29,18 +31,18 @@ export class RecoveryChecks {
    * index, which the recovery must keep.
    */
   keptTails = 0;
-  /** How often the survivors' logs differed. */
+  /** The number of recoveries in which the survivors' logs ended at different indexes. */
   unequalLogs = 0;
   readonly #acknowledgedKeys = new Set<string>();
   /**
-   * Each survivor's old data, keyed by the incarnation (data directory id) that it would have after
-   * the recovery.
+   * Each survivor's data from before the recovery. A recovery gives the survivor's data directory a
+   * new id, called an incarnation. That new id is the key of this map.
    */
   readonly #survivors = new Map<Incarnation, MemberData>();
   readonly #initialKeysByOrigin = new Map<OriginId, ReadonlySet<string>>();
   /**
-   * For each survivor, the id of the new lineage in which it is an initial member. Recorded when
-   * that lineage first has a leader.
+   * For each survivor, the id of the recovered cluster in which the survivor is an initial member.
+   * Recorded when that cluster first has a leader.
    */
   readonly #originBySurvivor = new Map<MemberData, OriginId>();
   readonly #checkedMembers = new WeakSet<MemberData>();
@@ -54,17 +56,19 @@ export class RecoveryChecks {
   }
 
   /**
-   * The keys that a lineage must contain: its initial keys if a recovery created it, and otherwise
-   * every acknowledged write.
+   * The keys that the cluster with the id `origin` must contain. For a recovered cluster, these are
+   * the keys that it started with. For any other cluster, they are the keys of all acknowledged
+   * writes.
    */
   expectedKeys(origin: OriginId): ReadonlySet<string> {
     return this.#initialKeysByOrigin.get(origin) ?? this.#acknowledgedKeys;
   }
 
   /**
-   * Records a survivor's old data (`sealedData`, which the recovery has frozen), and checks the
-   * survivor's new data once that is written. Call after each durable write by a node that is not
-   * currently a member.
+   * Call after each durable write by a node that is not currently a member, such as a survivor
+   * during a recovery. The recovery first sets the survivor's old data aside (`sealedData`), and
+   * this method remembers that data. The recovery then writes the new data (`member`), and this
+   * method checks that no key was lost.
    */
   onWritten({ sealedData, record, member }: SimVolume): void {
     if (sealedData !== null && record !== null) {

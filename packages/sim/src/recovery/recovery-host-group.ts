@@ -18,8 +18,9 @@ const COMMAND_TIMEOUT_MS = 6000;
 type RecoveryCommand = SimCommand<"ok" | RecoveryError>;
 
 /**
- * The setup of a recovery simulation: hosts that run with `auto-join`, clients that write keys, and
- * operators who run the real `quorate recover`.
+ * The setup for simulating recovery from a lost quorum. It has hosts whose nodes join the cluster
+ * by themselves (the `auto-join` setting), clients that write keys, and operators who run the real
+ * code of `quorate recover`.
  */
 export class RecoveryHostGroup extends HostGroup {
   readonly checks: RecoveryChecks = new RecoveryChecks();
@@ -102,8 +103,8 @@ export class RecoveryHostGroup extends HostGroup {
   }
 
   /**
-   * Checks each leader after a Raft step. `origin` identifies its cluster and that cluster's
-   * initial members.
+   * Called after each Raft step of a node. If the node is a leader, passes its `origin` to the
+   * recovery checks. `origin` identifies the node's cluster and that cluster's initial members.
    */
   protected handleStep(_host: SimNode, _before: RaftView, { role, origin }: RaftView): void {
     if (role === "leader" && origin !== null) this.checks.onLeader(origin);

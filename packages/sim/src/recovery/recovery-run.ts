@@ -99,9 +99,9 @@ async function loseMajority(
     heals.push(hostGroup.partition(host));
     await testbed.runFor(random.pick([20, 300, 2000]));
   }
-  // Usually kill only the processes, and leave the machines on. A powered-off machine cannot refuse
-  // connections, so each status poll would wait for a timeout, leaving less of the run for other
-  // faults.
+  // Usually kill only the processes, and leave the machines on, so that connections to them fail at
+  // once. A connection to a powered-off machine has to time out. Those waits use up time in which
+  // the run could inject other faults.
   const hasPower = random.chance(0.8);
   for (const host of lost) host.crash(hasPower);
   for (const heal of heals) heal();
@@ -191,7 +191,12 @@ class RecoveryFaults {
   }
 }
 
-/** With every survivor up, following the instructions of `quorate recover` must result in a leader. */
+/**
+ * Makes sure that the cluster has a leader once the faults have ended, and returns that leader. If
+ * there is none, runs `quorate recover`. Two of its errors are expected: `quorum` (enough voters
+ * are up, so no recovery is needed), and `sealedQuorum` (there would be enough if an unfinished
+ * recovery were cancelled, which this function then does).
+ */
 async function finishRecovery(hostGroup: RecoveryHostGroup): Promise<SimNode> {
   await hostGroup.testbed.runFor(3000);
   const outcome =

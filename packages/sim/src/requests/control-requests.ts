@@ -95,13 +95,14 @@ export const CONTROL_REQUEST_GENERATORS: {
     fault: randomlyNull(random, drawFault(random)),
     ttlMs: drawWholeNumber(random),
   }),
-  /** Bootstraps a new cluster; the name is the verb "to found". `founders` are the initial members. */
+  /** The request that bootstraps a new cluster. `founders` lists the initial members. */
   Found: (random) => ({
     step: pickWeighted<FoundRequest["step"]>(random, { reserve: 1, create: 1 }),
     ballot: 1 + drawWholeNumber(random),
     founders: [{ id: drawNodeId(random), incarnation: drawHexId(random) }],
     restore: random.pick([undefined, drawRestorePlan(random)]),
   }),
+  /** Uploads a chunk of the backup from which a new cluster is restored. */
   Upload: (random) => ({
     ballot: 1 + drawWholeNumber(random),
     offset: drawWholeNumber(random),
@@ -149,6 +150,10 @@ function drawLinkFault(random: SeededRandom): LinkFault {
   };
 }
 
+/**
+ * Generates a fault to inject. A `gate` fault intercepts matching messages, and holds them, drops
+ * them or crashes the node.
+ */
 function drawFault(random: SeededRandom): AimedFault {
   const kind = pickWeighted<AimedFault["kind"]>(random, { link: 1, disk: 1, gate: 1 });
   switch (kind) {

@@ -16,9 +16,12 @@ export type StoreRequest = RequestOf<StoreRequestType>;
 
 export interface GeneratorOptions {
   readonly store: StoreView;
-  /** The number of ordinary keys. With fewer keys, requests conflict more often. */
+  /**
+   * The size of the pool of keys that most requests choose from. With fewer keys, requests conflict
+   * more often.
+   */
   readonly keyCount: number;
-  /** Default: the limits of a node. */
+  /** Limits on the size of a request. Default: the limits that a real node enforces. */
   readonly limits?: Partial<RequestLimits>;
   /** If true, most requests are small transactions on one key. */
   readonly favorsConditionalWrites?: boolean;
@@ -83,7 +86,10 @@ export class RequestGenerator {
     );
   }
 
-  /** A request that is not about the store. It may disrupt the cluster. */
+  /**
+   * Generates a control request: one that does not operate on the store, such as `Status` or
+   * `Authenticate`. Some control requests disrupt the cluster.
+   */
   control(): RequestOf<ControlRequestType> {
     const type = this.#random.pick(CONTROL_REQUEST_TYPES);
     return this.#buildRequest(type, CONTROL_REQUEST_GENERATORS[type](this.#random));

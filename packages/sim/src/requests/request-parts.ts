@@ -133,7 +133,7 @@ export class FieldGenerator {
     return Math.max(1, random.pick(boundaryRevisions));
   }
 
-  /** A revision with this probability, and otherwise 0. */
+  /** Returns a random revision with the given probability, and otherwise 0. */
   revisionOrZero(probability: number): number {
     return this.random.chance(probability) ? this.revision() : 0;
   }

@@ -37,8 +37,9 @@ export function drawTransaction(fields: FieldGenerator): Transaction {
 }
 
 /**
- * Generates a small transaction in the style of a compare-and-swap. Most results qualify for the
- * store's fast path for simple transactions. The others almost qualify, to test that boundary.
+ * Generates a small transaction in the style of a compare-and-swap. Most of these transactions are
+ * simple enough for the store's fast path. The rest are slightly too complex, which tests how the
+ * store chooses the path.
  */
 export function drawConditionalWrite(fields: FieldGenerator): Transaction {
   const { random } = fields;

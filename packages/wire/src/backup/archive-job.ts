@@ -1,9 +1,11 @@
 /*
  * The messages between the `quorate` command and the helper process that restores or verifies a
- * backup archive. The command reads the archive's objects from their storage location, called the
- * target. The helper has the state machine's code, and replays the archived log.
- * An archive has one folder per lineage. A lineage is one history of a cluster, begun by an init,
- * restore or recovery.
+ * backup archive. An archive consists of objects (files): full backups and log segments. The
+ * command reads these objects from the archive's storage location. The helper has the state
+ * machine's code, and replays the archived log.
+ *
+ * Each init, restore or recovery starts a new history of the cluster, called a lineage. An archive
+ * has one folder per lineage.
  */
 import type { LogIndex, OriginId } from "../protocol/ids.ts";
 
@@ -14,7 +16,7 @@ export interface ArchiveGoal {
 }
 
 export interface ArchiveJob {
-  /** The last part of the target's path. */
+  /** The last component of the archive's path. */
   readonly rootName: string;
   /** If null, the archive is only verified. Otherwise the state is written to `path` as a backup. */
   readonly restore: { readonly goal: ArchiveGoal; readonly path: string } | null;
@@ -35,7 +37,7 @@ export interface ArchiveReply {
   /** Null if the object is missing, or the stream has ended. */
   readonly value: unknown;
   readonly hasFailed: boolean;
-  /** Why this one object cannot be read, while the rest of the target may be fine. */
+  /** Why this object cannot be read. The rest of the archive may still be readable. */
   readonly damage?: string;
 }
 
@@ -51,7 +53,7 @@ export interface ArchiveSpan {
 
 /** A full backup or log segment that is missing or damaged. */
 export interface ArchiveProblem {
-  /** Relative to the target. */
+  /** The object's path, relative to the archive's root. */
   readonly name: string;
   /** Describes the problem, as a clause that does not repeat `name`. */
   readonly what: string;
@@ -120,11 +122,14 @@ export type ArchiveRefusal =
   | {
       readonly kind: "broken";
       readonly problems: readonly ArchiveProblem[];
-      /** The newest point that replaying the log could reach on the way to the goal. */
+      /**
+       * The newest point that replaying the log reached before it had to stop short of the
+       * requested point.
+       */
       readonly newest: (ArchivePoint & { readonly folder: string }) | null;
       /**
-       * The first restorable point after the goal. Set only if the goal lies among entries that
-       * were never archived, and nothing is damaged.
+       * The first restorable point after the requested point. Set only if the requested point lies
+       * among entries that were never archived, and nothing is damaged.
        */
       readonly afterGap?: ArchivePoint;
     };

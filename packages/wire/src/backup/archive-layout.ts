@@ -1,12 +1,16 @@
 /*
- * The names of the objects in a backup archive (since 0.3; docs/reference/backup-file.md):
+ * A backup archive is a directory or bucket to which an archiver process keeps copying a cluster's
+ * data (since 0.3; docs/reference/backup-file.md). A cluster's history begins anew when the cluster
+ * is created, restored or recovered. Each such history is called a lineage, and has its own folder
+ * with these objects:
  *
- * - `CLUSTER/LINEAGE/head`: how far the lineage is archived.
+ * - `CLUSTER/LINEAGE/head`: records the archiver's progress.
  * - `CLUSTER/LINEAGE/full/INDEX-REVISION-TIME.snap`: a full backup.
- * - `CLUSTER/LINEAGE/log/GROUP/FIRST-INDEX-REVISION-TIME.seg`: log entries FIRST to INDEX.
+ * - `CLUSTER/LINEAGE/log/GROUP/FIRST-INDEX-REVISION-TIME.seg`: a segment, which holds log entries
+ * FIRST to INDEX.
  *
- * A lineage is one history of a cluster. GROUP is a folder of log segments, named after the first
- * log index in it. Numbers have 16 digits, so names sort by index.
+ * GROUP is a folder of segments, named after the first log index in it. Numbers have 16 digits, so
+ * names sort by index.
  */
 import type { LogIndex, OriginId } from "../protocol/ids.ts";
 

@@ -1,12 +1,14 @@
 /*
- * The format of a log segment in a backup archive (since 0.3). Integers are big-endian.
+ * The archiver continuously copies the Raft log to a backup archive. The archive stores the log in
+ * files called segments, in the format below (since version 0.3). Integers are big-endian.
  *
  * - Preamble: "QrteSegm" | u32 format version | u32 length of the header.
  * - Header: a SegmentHeader, as JSON in UTF-8.
  * - Entries: consecutive log entries, encoded as in the peer protocol.
  * - Trailer: the SHA-256 of all bytes before it.
  *
- * The `head` object, which records the archiver's progress, has the same format but no entries.
+ * A file named `head` records the archiver's progress. That file has the same format, but no
+ * entries.
  */
 import { createHash } from "node:crypto";
 import { decodeEntries, encodeEntries } from "../protocol/codec/entries.ts";
@@ -20,16 +22,15 @@ const VERSION = 1;
 const HASH_BYTES = 32;
 
 /**
- * The header of a segment or of the archive's `head` object, which records the progress of
- * archiving. In a head, `index` is the last archived entry, and `timeMs` is the latest time at
- * which the archive was known to be up to date.
+ * The header of a segment or of the `head` file. In the `head` file, `index` is the last archived
+ * entry, and `timeMs` is the latest time at which the archive was known to be up to date.
  */
 export interface SegmentHeader extends t.Of<typeof HEADER_SCHEMA> {}
 const HEADER_SCHEMA = t.map("segment header", {
   clusterId: t.identifier,
   /**
-   * The name of the archive folder that holds this history. A history is one unbroken Raft log:
-   * each init, restore or recovery of the cluster begins a new history.
+   * A history is one unbroken Raft log: each bootstrap, restore or recovery of the cluster begins a
+   * new history. This field names the archive folder of the history to which this file belongs.
    */
   history: t.identifier,
   /** The ids of the earlier histories that this one replaced through restores, newest first. */
@@ -40,21 +41,25 @@ const HEADER_SCHEMA = t.map("segment header", {
   revision: t.integer,
   timeMs: t.integer,
   /**
-   * The last log index that was archived before this object, or 0. If the archive has a gap, this
-   * tells whether the missing entries were never archived or their segment was lost.
+   * The last log index that was archived before this file, or 0. If the archive has a gap, this
+   * index shows whether the missing entries were never archived or their segment was lost.
    */
   previousIndex: t.integer,
   // `groupStamps` and `isLeaderTime` are absent if the archiver or the nodes ran version 0.3.0.
   /**
-   * The earliest and latest command timestamps in this segment's group, up to `index`. A group is a
-   * folder of consecutive segments. Absent in a head.
+   * Consecutive segments are grouped into folders. This field holds the earliest and latest
+   * timestamps of the commands in this segment's folder, up to `index`. Absent in the `head` file.
    */
   groupStamps: t.optional<StampRange>(STAMP_RANGE),
-  /** True if `timeMs` is from the leader's clock instead of the archiver's. Set only in a head. */
+  /**
+   * True if `timeMs` is from the leader's clock instead of the archiver's. Set only in the `head`
+   * file.
+   */
   isLeaderTime: t.optional(t.boolean),
   /**
-   * Only in a segment: the cluster's epoch when the archiver read the last entry. An epoch is one
-   * leader's period in office, identified by a number and a random id.
+   * An epoch is one leader's period in office, identified by a number and a random id. These two
+   * fields hold the epoch that was current when the archiver read the segment's last entry. Absent
+   * in the `head` file.
    */
   seenEpochNumber: t.optional(t.integer),
   seenEpochId: t.optional(t.integer),
@@ -78,7 +83,7 @@ export function joinStamps(left: StampRange | null, right: StampRange | null): S
   };
 }
 
-/** Encodes a segment or, if there are no `entries`, the `head` object. */
+/** Encodes a segment or, if there are no `entries`, the `head` file. */
 export function encodeSegment(header: SegmentHeader, entries: readonly LogEntry[] = []): Buffer {
   const json = Buffer.from(JSON.stringify(HEADER_SCHEMA.decode(header, "header")));
   const preamble = Buffer.alloc(PREAMBLE_BYTES);
@@ -91,7 +96,7 @@ export function encodeSegment(header: SegmentHeader, entries: readonly LogEntry[
 }
 
 /**
- * Decodes and verifies a segment or a head. The returned entries share memory with `data`.
+ * Decodes and verifies a segment or the `head` file. The returned entries share memory with `data`.
  * @throws {BackupError}
  */
 export function decodeSegment(data: Uint8Array): Segment {

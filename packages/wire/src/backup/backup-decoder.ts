@@ -18,8 +18,11 @@ import {
 import { fileKindOf } from "./file-kind.ts";
 
 /**
- * Verifies a backup that arrives in chunks, without I/O and in bounded memory. The decoded header
- * and content must not be trusted until {@link finish} has verified the checksum.
+ * Verifies a backup that arrives in chunks, without I/O and in bounded memory. A backup consists of
+ * a fixed-size preamble, a JSON header, the content (the store's snapshot), optional padding, and a
+ * trailer with the checksum.
+ *
+ * Do not trust the decoded header or content until {@link finish} has verified the checksum.
  */
 export class BackupDecoder {
   readonly #onContent: (chunk: Uint8Array) => void;
@@ -47,9 +50,10 @@ export class BackupDecoder {
   }
 
   /**
-   * Takes the next chunk, which may be split at any byte, and keeps no reference to it.
+   * Decodes the next chunk, and keeps no reference to it. The backup may be split into chunks at
+   * any byte.
    *
-   * @throws {BackupError} if the start is not that of a backup.
+   * @throws {BackupError} if the data does not begin with a valid preamble and header.
    */
   write(chunk: Uint8Array): void {
     this.#receivedBytes += chunk.length;

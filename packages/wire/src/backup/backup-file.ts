@@ -54,7 +54,7 @@ export async function readBackupFile(
   }
 }
 
-/** A snapshot of the store, and its description. */
+/** A snapshot of the store, and the header to write before it. */
 export interface BackupSource {
   readonly header: BackupHeader;
   /**
@@ -88,11 +88,12 @@ async function* addHeaderAndTrailer({ header, content }: BackupSource): AsyncGen
 
 /**
  * Writes a backup file that only its owner can read. The data goes to a temporary file, which is
- * synced, verified, and then renamed to `path`, replacing any older file. A crash leaves at most a
- * file `PATH.*.partial`.
+ * synced, verified, and then renamed to `path`, replacing any older file. A crash may leave the
+ * temporary file `PATH.*.partial` behind, but never an incomplete file at `path`.
  *
- * @param chunks are read only once the file is known to be writable.
- * @throws {BackupError}, or the error of `chunks`.
+ * @param chunks The file's bytes, including header and trailer. Iteration starts only after the
+ * temporary file has been created.
+ * @throws {BackupError}, or whatever iterating over `chunks` throws.
  */
 export async function storeBackupFile(
   path: string,

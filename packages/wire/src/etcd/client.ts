@@ -1,4 +1,7 @@
-/* A small gRPC client of etcd's API, for `quorate import`, `npm run prove` and the tests. */
+/*
+ * A small gRPC client for etcd's API. It is used by `quorate import`, by the tests, and by the
+ * verification script `npm run prove`.
+ */
 import type { ClientHttp2Session } from "node:http2";
 import { connect } from "node:http2";
 
@@ -9,7 +12,10 @@ import { METHODS } from "./methods.ts";
 import { Code, EtcdError } from "./status.ts";
 
 export interface EtcdClientOptions {
-  /** In PEM. Without `ca`, an `https://` endpoint is verified against the system's CAs. */
+  /**
+   * PEM-encoded certificates and key. Without `ca`, an `https://` endpoint is verified against the
+   * system's CAs.
+   */
   readonly tls?: {
     readonly ca?: string;
     readonly cert?: string | undefined;
@@ -36,12 +42,12 @@ const WINDOW_BYTES = 1024 * 1024;
 export class EtcdClient {
   /** `http://host:port` or `https://host:port`. */
   readonly url: string;
-  /** Sent with every later call. */
+  /** The auth token that is sent with each call, or null for none. */
   token: string | null;
   readonly #options: EtcdClientOptions;
   /**
-   * The open HTTP/2 sessions. An old one can remain beside the current one while its server shuts
-   * down and finishes its calls.
+   * The open HTTP/2 sessions. There can be more than one: while a server shuts down gracefully, its
+   * old session stays open until the calls on that session finish.
    */
   readonly #sessions = new Set<ClientHttp2Session>();
   #currentSession: ClientHttp2Session | null = null;

@@ -26,7 +26,10 @@ export const WireType = {
 export class FieldReader {
   /** The offset of the next byte to read. */
   at = 0;
-  /** The end of the innermost message. */
+  /**
+   * The offset at which the message being read ends. Inside a nested message, this is the end of
+   * the nested message.
+   */
   end: number;
   /** The wire type of the last tag read. */
   wireType = 0;
@@ -74,7 +77,10 @@ export class FieldReader {
     );
   }
 
-  /** Reads a length, and returns where that many bytes end. */
+  /**
+   * Reads the length prefix of a length-delimited value, and returns the offset at which the value
+   * ends.
+   */
   delimitedEnd(): number {
     const length = this.int64();
     if (length < 0) throw new Error("proto: negative length found during unmarshaling");
@@ -101,7 +107,7 @@ export class FieldReader {
     }
   }
 
-  /** The lower 32 bits of a varint, which may be padded to ten bytes. */
+  /** Reads a varint of up to ten bytes, and returns its lower 32 bits. */
   int32(): number {
     const firstByte = this.#bytes[this.at] ?? 0;
     if (firstByte >= 0x80 || this.at >= this.end) return this.#readMultiByteVarint();

@@ -1,7 +1,10 @@
 import protobuf from "protobufjs/light.js";
 import { FieldReader, type WireField, WireType } from "./field-reader.ts";
 
-/** A 64-bit id in hexadecimal, the format of etcdctl and of `LeaseId`. Null represents the id 0. */
+/**
+ * A 64-bit id as a hexadecimal string, as etcdctl prints it. `LeaseId` uses the same format. Null
+ * represents the id 0.
+ */
 export type HexId = string | null;
 
 /**
@@ -83,7 +86,10 @@ export interface Field extends WireField {
   readonly isInOneOf: boolean;
 }
 
-/** A message to encode. A field that is left out has its zero value, and no zero value is sent. */
+/**
+ * The encoder's input type: `T` with every field optional. An omitted field has its zero value, and
+ * fields with zero values are not encoded.
+ */
 export type Init<T> = T extends Uint8Array | string | number | bigint | boolean | null
   ? T
   : T extends readonly (infer Item)[]

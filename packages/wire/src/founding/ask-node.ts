@@ -20,6 +20,10 @@ import type { ReplyTo } from "../protocol/requests/index.ts";
 import { knowsRequest } from "../protocol/requests/definition.ts";
 import { CLIENT_REQUESTS } from "../protocol/requests/index.ts";
 
+/**
+ * The requests that {@link askNode} can send. `FoundRequest` asks a node to bootstrap a new
+ * cluster.
+ */
 type NodeRequest =
   | StatusRequest
   | ReadAccessRequest
@@ -100,7 +104,7 @@ export async function askNode<Q extends NodeRequest>(
   return { hello, reply: reply as unknown as ReplyTo<Q["type"]> };
 }
 
-/** The node lacks the capability that the request needs. */
+/** The node runs an older version that does not support the request. */
 export class OlderNodeError extends ConnectionError {}
 
 /** A node that has reported its status. */

@@ -21,16 +21,16 @@ const NO_BYTES: Uint8Array = new Uint8Array(0);
 /** A verified backup that can be read at any position. */
 export interface UploadSource extends Pick<BackupSummary, "id" | "header" | "sizeBytes"> {
   /**
-   * Set only for a backup that was built from a continuous backup archive. It says what the archive
-   * holds beyond this backup: its last revision, and the ids of later lineages. A lineage is a
-   * cluster history begun by an init, restore or recovery. This is not stored in the backup file,
-   * because the file's hash is its id and must not change as the archive grows.
+   * Set only if this backup was built from a continuous backup archive. Describes the archive's
+   * newer contents: the last archived revision, and the ids of the cluster histories that a later
+   * init, restore or recovery began. These details are not stored in the backup file, because the
+   * file's hash is the backup's id and must not change as the archive grows.
    */
   readonly later?: LaterLineage;
   /**
    * Whether the user asked for an archive's newest state, rather than a specific point. This
-   * matters if the restore command is repeated. The restored cluster writes to the same archive, so
-   * by then the newest state may be that cluster's own.
+   * matters if the restore command is run again. The restored cluster writes to the same archive,
+   * so the second run may pick a newer state, which the restored cluster itself wrote.
    */
   readonly isNewest?: boolean;
   /** Returns 1 to `length` bytes, which the caller may keep. */

@@ -3,7 +3,10 @@ import type { Founder, MemberAddress } from "../protocol/log-entry.ts";
 import type { SurveyedNode } from "./ask-node.ts";
 import { originOf } from "./planned-origin.ts";
 
-/** The statuses that `init` collected by polling every node once. */
+/**
+ * The result of asking every node for its status once. `quorate init`, which bootstraps a new
+ * cluster, decides its next action from this result.
+ */
 export interface Survey {
   /**
    * The initial members of the new cluster, which are called its founders. Null until a node
@@ -18,13 +21,14 @@ export interface Survey {
 /**
  * Why `init` or a restore did not finish. `what` is the summary, and `why` lists the causes.
  * - `unreachable`: nodes do not reply.
- * - `noLeader`: the cluster exists, but cannot serve.
- * - `refused`: a node cannot be a founder.
- * - `denied`: a node does not accept the caller.
- * - `mismatch`: the nodes do not belong together.
- * - `restoring`: the nodes are reserved for a different restore.
+ * - `noLeader`: the cluster exists, but cannot serve requests.
+ * - `refused`: a node cannot be an initial member.
+ * - `denied`: a node denies the caller access.
+ * - `mismatch`: the nodes belong to different clusters, or their settings disagree.
+ * - `restoring`: a different restore has already begun on the nodes.
  * - `hasData`: a backup cannot be restored, because the cluster has data.
- * - `hasHistory`: the backup is an archive's newest state, and comes from the running cluster.
+ * - `hasHistory`: the caller asked to restore the newest state in a backup archive, but the cluster
+ * that produced that state is still running on these nodes.
  * - `unusable`: a node cannot restore this backup.
  */
 export interface InitFailure {
@@ -43,9 +47,9 @@ export interface InitFailure {
 }
 
 /**
- * The next action of `init`. A `found` step founds the cluster, that is, creates it. First every
- * initial member accepts the `reservation`, a promise to join exactly this cluster. Only then are
- * the nodes told to create it.
+ * The next action of `init`. The kind `found` means "bootstrap the cluster", which takes two
+ * phases. First, every initial member accepts the `reservation`, and thereby promises to join
+ * exactly this cluster. Only then are the nodes told to create the cluster.
  */
 export type InitStep =
   | { readonly kind: "done"; readonly leader: SurveyedNode }
@@ -81,8 +85,9 @@ interface ReadyFounders {
 }
 
 /**
- * Finds the nodes that can create the cluster. With `mustMatchConfig`, `members` must equal each
- * node's `initial-cluster`.
+ * Returns the initial members if all of them are ready to bootstrap the cluster. Otherwise returns
+ * the step that `init` takes instead. With `mustMatchConfig`, `survey.members` must equal each
+ * node's `initial-cluster` setting.
  */
 export function findFounders(
   survey: Survey,
@@ -125,7 +130,10 @@ export function waitingStatus({ status }: SurveyedNode): WaitingStatus | null {
   return status.waiting ?? null;
 }
 
-/** Empty unless the node is reserved for a restore. */
+/**
+ * If the node has accepted a reservation to restore a backup, returns one line that names the
+ * backup. Otherwise returns an empty array.
+ */
 export function describeRestore(node: SurveyedNode): string[] {
   const { name, reservation } = waitingStatus(node) ?? {};
   const id = reservation?.restore?.backupId;
@@ -134,16 +142,19 @@ export function describeRestore(node: SurveyedNode): string[] {
     : [`${name} is reserved for the backup with the id ${id.slice(0, 16)}`];
 }
 
+/** Identifies each initial member by its node id and the id of its data directory (`incarnation`). */
 export function toFounders(nodes: readonly SurveyedNode[]): Founder[] {
   return nodes.map(({ status }) => ({ id: status.nodeId, incarnation: status.incarnation }));
 }
 
 /**
- * Builds the reservation to send to the nodes. It holds a ballot and a plan, which names the
- * founders and any backup to restore. `originOf` hashes a plan, so that plans can be compared.
- * As in Paxos, a higher ballot replaces a lower one. If a node has accepted a different plan, the
- * new ballot must therefore exceed that plan's. Concurrent calls with the same plan choose the same
- * ballot, so they do not preempt each other.
+ * Builds the reservation to send to the nodes. A reservation has a plan and a ballot number. The
+ * plan names the initial members and any backup to restore. Plans are compared by their hashes,
+ * which `originOf` computes.
+ *
+ * As in Paxos, a reservation with a higher ballot replaces one with a lower ballot. So if a node
+ * has accepted a different plan, the new ballot must exceed the accepted ballot. Concurrent calls
+ * with the same plan choose the same ballot, so neither call displaces the other's reservation.
  */
 export function reservationFor(nodes: readonly SurveyedNode[], restore?: RestorePlan): Reservation {
   const plan = { founders: toFounders(nodes), ...(restore === undefined ? {} : { restore }) };
@@ -180,6 +191,11 @@ function stepForExistingCluster(
   };
 }
 
+/**
+ * Returns a failure if the nodes belong to different clusters, or else null. Separately created
+ * clusters may share a cluster id. So this also compares `hello.origin`, an id in each node's
+ * handshake that is assigned when a cluster is bootstrapped, restored or recovered.
+ */
 function checkSameCluster(nodes: readonly SurveyedNode[]): Omit<InitFailure, "code"> | null {
   if (new Set(nodes.map(({ status }) => status.clusterId)).size > 1) {
     const why = nodes.map(({ address, status }) => `${address} belongs to ${status.clusterId}`);

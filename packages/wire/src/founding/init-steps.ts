@@ -28,7 +28,10 @@ export interface NodeAddresses {
   readonly members?: readonly MemberAddress[] | undefined;
 }
 
-/** Derives the timeout of individual requests from `timeoutMs`, the timeout of the whole call. */
+/**
+ * Returns a copy of the connection settings with the timeout for a single request. The given
+ * `timeoutMs` is the timeout for the whole initialization.
+ */
 export function withRequestTimeout({ dialer, stack, hello, timeoutMs }: NodeCaller): NodeCaller {
   const requestTimeoutMs = Math.min(
     REQUEST_TIMEOUT_MAX_MS,
@@ -42,8 +45,8 @@ export function pauseBeforeRetry({ stack }: NodeCaller): Promise<void> {
 }
 
 /**
- * The failure to report when the call times out. If `hasBegunCreation`, nodes may have created
- * their data directories, so the error must not claim that nothing changed.
+ * The failure to report when the initialization times out. If `hasBegunCreation` is true, nodes may
+ * have created their data directories, so the error must not claim that nothing changed.
  */
 export function timeoutFailure(
   lastFailure: InitFailure | null,
@@ -115,10 +118,10 @@ export async function queryAllStatuses(
 }
 
 /**
- * Sends one step of `quorate init` to every initial member. The request is named `Found` because it
- * founds (creates) a cluster. In the `reserve` step, a node promises to form a cluster only with
- * these members. In the `create` step, the node creates that cluster. Returns null if all nodes
- * accept.
+ * Sends one step of `quorate init` to every initial member. `Found` is the protocol's name for the
+ * request that bootstraps a cluster. In the `reserve` step, a node promises to form a cluster only
+ * with these members. In the `create` step, the node creates that cluster. Returns null if all
+ * nodes accept.
  */
 export async function sendInitStep(
   caller: NodeCaller,
@@ -152,7 +155,7 @@ function noLeaderAsDenied(failure: ErrorReply | ConnectionError): ErrorReply | C
 
 /**
  * Formats a node's failure as one line.
- * @throws InitError if the node does not accept the caller, which no retry can change.
+ * @throws InitError if the node denies access, because retrying would not help.
  */
 export function describeFailureOrThrow(
   address: string,

@@ -47,9 +47,10 @@ export interface RestoreResult extends InitResult {
 }
 
 /**
- * Creates a cluster on blank nodes from a backup, and waits until it can serve
- * (docs/internals/decisions/0031-a-restore-founds-a-new-lineage.md). Like `initCluster` it keeps no
- * state: it may be interrupted and repeated, and changes nothing once this backup is restored.
+ * Creates a cluster from a backup on blank nodes (nodes without data), and waits until the cluster
+ * can serve (docs/internals/decisions/0031-a-restore-founds-a-new-lineage.md). Like `initCluster`,
+ * this function keeps no state, so it may be interrupted and repeated. If this backup has already
+ * been restored, it changes nothing.
  *
  * @throws InitError, or the error of `backup.read`.
  */
@@ -81,6 +82,10 @@ class Restore {
 
   async run(): Promise<RestoreResult> {
     const { backup, wallMs, stack, signal, ignoresInitialCluster = false } = this.#options;
+    /**
+     * If the backup was built from an archive, `backup.later` gives the archive's last revision.
+     * The new cluster must start above that revision too.
+     */
     const revision = Math.max(
       firstRevision(backup.header, wallMs),
       firstRevision(backup.later ?? backup.header, wallMs),
@@ -93,8 +98,8 @@ class Restore {
       const survey = await queryAllStatuses(this.#nodeCaller, { ...this.#options, members });
       const step = nextRestoreStep(survey, { ...goal, hasReservedNodes: this.#hasReservedNodes });
       if (step.kind === "fail") throw new InitError(step);
-      // A `found` step (as in "founding") creates the cluster. Remember the initial members,
-      // because the endpoint that reported them may go down before the cluster is ready.
+      // A step of kind `found` means "bootstrap the cluster". Remember the initial members, because
+      // the endpoint that reported them may go down before the cluster is ready.
       if (step.kind === "found") members ??= survey.members ?? undefined;
       let failure: InitFailure | null;
       if (step.kind === "done") {

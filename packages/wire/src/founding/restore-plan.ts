@@ -16,25 +16,32 @@ import { isRestoredFrom } from "./planned-origin.ts";
 import { refuseForMemory } from "./restore-memory.ts";
 
 /**
- * An interrupted restore can be resumed for ten minutes. This window is expressed in revisions,
- * because a restored store's first revision is the time in microseconds (see
- * {@link firstRevision}). A resumed restore keeps the first revision that it chose originally.
- * After a longer wait, another restore might already have issued higher revisions.
+ * How long an interrupted restore can be resumed: ten minutes, in microseconds.
+ *
+ * A restore uses the current time in microseconds as the new store's first revision (see
+ * {@link firstRevision}), so this duration can be subtracted from a revision. A resumed restore
+ * reuses the first revision of the interrupted attempt. That revision must be recent, or another
+ * restore might have issued higher revisions in the meantime.
  */
 const RESUME_WINDOW_REVISIONS = 10 * 60 * 1e6;
 
 export interface RestoreGoal {
   /**
-   * The backup to restore. Two fields apply only to a backup from an archive (a continuous backup).
-   * `later` tells how far the cluster got after the backed-up state. `isNewest` is true if the user
-   * asked for the archive's newest state.
+   * The backup to restore. Two fields apply only if the backup comes from a continuous backup
+   * archive:
+   * - `later` describes the archive's data that is newer than this backup, such as its last
+   * revision.
+   * - `isNewest` is true if the user asked for the archive's newest state.
    */
   readonly backup: Pick<UploadSource, "id" | "header" | "sizeBytes" | "later" | "isNewest">;
   /** The restored store's first revision, unless an interrupted restore is resumed. */
   readonly revision: number;
   /** Whether the new cluster's initial members must match each node's `initial-cluster` setting. */
   readonly mustMatchConfig: boolean;
-  /** Whether this restore attempt has already reserved every node as a member of the new cluster. */
+  /**
+   * Whether every node has already accepted this restore's reservation. A reservation is a node's
+   * promise to bootstrap the new cluster only with the given initial members.
+   */
   readonly hasReservedNodes: boolean;
 }
 
@@ -49,9 +56,9 @@ export function firstRevision({ revision, timeMs }: ArchivePoint, wallMs: number
 }
 
 /**
- * Decides what a restore does next. A step of kind `found` (as in "founding") tells the caller to
- * create the cluster. That step is returned only if all initial members, called founders, are
- * reachable and have no data.
+ * Decides what a restore does next, given the nodes' current states (`survey`). The step kind
+ * `found` means "bootstrap the cluster now". That step is returned only if all initial members (the
+ * founders) are reachable and have no data.
  */
 export function nextRestoreStep(survey: Survey, goal: RestoreGoal): InitStep {
   const { id, header, isNewest } = goal.backup;
@@ -88,8 +95,9 @@ export function nextRestoreStep(survey: Survey, goal: RestoreGoal): InitStep {
     const what = "the backup does not fit in every node's memory, so nothing was restored";
     return { kind: "fail", code: "unusable", what, why: memoryShortages };
   }
-  // A new restore may preempt an abandoned one. A running restore that is preempted gives up, or
-  // the two would preempt each other forever.
+  // A new restore may take the nodes over from another restore, which may have been abandoned. If
+  // this restore has lost its nodes that way, give up. Otherwise two running restores would take
+  // the nodes from each other forever.
   const nodesTakenOver = step.nodes.filter(
     (node) => (currentReservation(node)?.restore?.backupId ?? id) !== id,
   );
@@ -114,8 +122,8 @@ function restoreReservation(nodes: readonly SurveyedNode[], goal: RestoreGoal): 
     ({ status }) => status.clusterId === header.clusterId,
   );
   // `unrecordedSinceMs` is the time after which changes to users and permissions may be missing
-  // from the backup. All founders must derive the same initial state, so send this field only if
-  // all of them support it. Release 0.2 does not.
+  // from the backup. Release 0.2 does not support this field. All initial members must build the
+  // same state, so send the field only if all of them support it.
   const allSupportUnrecordedSince = nodes.every(
     (node) => waitingStatus(node)?.acceptsUnrecorded === true,
   );

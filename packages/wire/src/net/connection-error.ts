@@ -15,15 +15,16 @@ export const CONNECTION_ERROR_KINDS = [
 ] as const;
 
 /**
- * Why a connection failed or ended:
+ * Why a connection failed or ended. A hello is the handshake message that each side sends first.
  * - `refused`: no process listens at the address.
- * - `timeout`: no connection or no hello in time; the host is unreachable, or the process hangs.
+ * - `timeout`: connecting or the handshake took too long; the host is unreachable, or the process
+ * hangs.
  * - `unresolved`: the address is malformed, or its host name does not resolve.
  * - `reset`: the other side or the network broke the connection.
  * - `silent`: connected, but nothing was received within the keep-alive timeout.
  * - `protocol`: the other side violated the protocol.
- * - `helloRefused`: the hello was refused, or TLS could not be established; `refusal` has the code
- *   and the remedy.
+ * - `helloRefused`: the hello was refused, or TLS could not be established; the error's `refusal`
+ * field has the reason and a suggested fix.
  * - `closed`: the other side closed the connection gracefully.
  * - `overflow`: the other side reads too slowly, or not at all.
  */

@@ -29,11 +29,11 @@ const UNSOLICITED_PONG_INTERVAL_MS = 500;
 const UNSOLICITED_PONG = { type: "Pong", nonce: 0 } as const;
 
 /**
- * The limit on the backlog, as a multiple of `readPauseBytes`. The {@link Pacer} feeds large
- * messages to the socket gradually, so that urgent ones can overtake them. The data that it holds
- * back is the backlog.
- * The frame being sent does not count towards the limit. Above the limit, the backlog moves to the
- * socket's queue, whose size limits then apply.
+ * The {@link Pacer} feeds large messages to the socket gradually, so that urgent ones can overtake
+ * them. The data that the pacer holds back is called the backlog.
+ *
+ * The backlog may grow to this multiple of `readPauseBytes`, not counting the frame being sent. A
+ * larger backlog is moved to the socket's queue, whose size limits then apply.
  */
 const BACKLOG_MAX_FACTOR = 4;
 
@@ -91,7 +91,7 @@ export class Connection {
   #injectedLoss = { sending: false, receiving: false };
   /** Nonce of the latest Ping left unanswered because fault injection dropped the Ping or its Pong. */
   #unansweredNonce: number | null = null;
-  /** Bodies received before `start`. */
+  /** The bodies of the frames that arrived before {@link start} was called. */
   #earlyBodies: Uint8Array[] = [];
   #closedBeforeStart: { readonly error: ConnectionError | null } | null = null;
 
@@ -145,14 +145,15 @@ export class Connection {
   }
 
   /**
-   * Bytes of input buffered but not yet delivered. Tracked only if the handlers have admission
-   * control.
+   * Bytes of input buffered but not yet delivered. Tracked only if `handlers.admission` is set.
+   * That hook provides admission control: it can make incoming frames wait until the receiver is
+   * ready for them.
    */
   get inboundBytes(): number {
     return this.#socket.undeliveredInboundBytes;
   }
 
-  /** Whether admission control has paused reading. */
+  /** Whether admission control is making an incoming frame wait, which pauses reading. */
   get hasWaitingFrames(): boolean {
     return this.#socket.admissionReader?.isWaiting === true;
   }
@@ -166,7 +167,7 @@ export class Connection {
     return this.isOpen ? (this.#pacer?.backlogBytes ?? 0) : 0;
   }
 
-  /** Whether bulk data is known to be in flight to the other side. */
+  /** Whether parts of a large message are known to be on their way to the other side. */
   get isDelivering(): boolean {
     return this.isOpen && this.#pacer?.hasPendingBulkData === true;
   }
@@ -351,8 +352,8 @@ export class Connection {
   }
 
   /**
-   * Closes because the other side violated the protocol; see
-   * {@link ConnectionHandlers.onProtocolViolation}.
+   * Closes because the other side violated the protocol. If {@link ConnectionHandlers.onViolation}
+   * returns an explanation, sends that first.
    */
   reject(error: ConnectionError): void {
     const reason = this.#handlers?.onViolation?.(error);
@@ -479,7 +480,10 @@ export class Connection {
     return this.#socket.queuedBytes > this.#settings.readPauseBytes;
   }
 
-  /** Any received bytes reset the keep-alive: a large frame takes long on a slow link. */
+  /**
+   * Called after each read from the socket. Any received bytes count as a sign of life, because a
+   * whole frame can take a long time on a slow link.
+   */
   #onBatchEnd(): void {
     if (!this.#injectedLoss.receiving) this.#keepAlive?.dataReceived();
     // Without fragments, a partial frame is the only evidence of progress.

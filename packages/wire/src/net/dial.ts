@@ -24,22 +24,25 @@ import type { RemoteCertificate, TlsSetup } from "./tls/tls-setup.ts";
 export interface DialOptions {
   /** `host:port`. */
   readonly address: string;
-  /** Identifies this side, and the node that it expects to reach. */
+  /**
+   * The handshake message to send. It identifies the caller, and the node that the caller expects
+   * to reach.
+   */
   readonly hello: Hello;
   /**
    * The time limit for the TCP connection, the TLS handshake and the server's hello together. It
    * applies separately to each IP address that is tried, and excludes name resolution.
    */
   readonly connectTimeoutMs: number;
-  /** Called only after `connected` has been fulfilled. */
+  /** The handlers are called only after the {@link Dialing.connected} promise is fulfilled. */
   readonly handlers: ConnectionHandlers;
-  /** If absent, no Pings are sent and silence is not detected. */
+  /** If absent, no Pings are sent, and an unresponsive server is not detected. */
   readonly keepAlive?: KeepAliveOptions;
   /** Limit of the send queue; beyond it the connection fails with `overflow`. Default: 16 MiB. */
   readonly queueMaxBytes?: number;
   /**
-   * Enables TLS with plain Node.js options. Unlike `security`, it neither verifies nor reports
-   * which cluster node the certificate names.
+   * Enables TLS with Node.js's standard options. Unlike `security`, this option neither verifies
+   * nor reports the node identity in the server's certificate.
    */
   readonly tls?: ConnectionOptions;
   /**
@@ -100,6 +103,10 @@ export function dial(options: DialOptions): Dialing {
   });
 }
 
+/**
+ * Dials a single address. If the server does not speak TLS and `security` allows plaintext, dials
+ * again without TLS.
+ */
 function dialAt(address: Address, options: DialOptions, onAccepted?: () => void): Dialing {
   const { security } = options;
   if (security === undefined) return dialOnce(address, options, null, onAccepted);
@@ -248,9 +255,9 @@ function readHello(
 }
 
 /**
- * Checks the server's certificate, first during the TLS handshake (`reply` is null) and again
- * against the server's hello. The first check accepts any node of the cluster. That lets a wrong
- * node reply to the hello, so that the error can say which node was reached.
+ * Checks the server's certificate. Called twice: during the TLS handshake, with a null `reply`, and
+ * again when the server's hello arrives. The first check accepts any node of the cluster. So if the
+ * address belongs to the wrong node, that node still gets to reply, and the error can name it.
  */
 function checkServerCertificate(
   certificate: RemoteCertificate | undefined,

@@ -2,13 +2,15 @@
  * A queue of jobs that are deferred to a later iteration of the event loop. A job can have an
  * owner, such as a connection. Owners take turns, one job each, so a flood of jobs from one owner
  * cannot starve the others. Each owner's jobs stay in order.
- * Jobs run in batches called rounds. The `round` callback decides how many jobs each round runs,
- * because the resource to limit differs from queue to queue.
+ *
+ * Jobs run in batches called rounds. The queue itself does not limit the size of a round, because
+ * each caller has a different resource to ration. The constructor's `round` callback decides how
+ * many jobs to run.
  */
 export class FairQueue<Job extends object> {
   /**
-   * Maps each owner to its jobs, which are never an empty set. Owners are in round-robin order. A
-   * job without an owner is itself the key, with the value null.
+   * Maps each owner to its waiting jobs. An owner with no waiting jobs is removed. Owners are in
+   * round-robin order. A job without an owner is stored as the entry `job -> null`.
    */
   readonly #jobsByOwner = new Map<unknown, Set<Job> | null>();
   readonly #clock: { soon(fn: () => void): unknown };
@@ -72,8 +74,8 @@ export class FairQueue<Job extends object> {
   }
 
   /**
-   * Removes the newest job of the owner that has the most jobs. In a tie, `preferredOwner` is
-   * chosen.
+   * Makes room in the queue: removes and returns the newest job of the owner that has the most
+   * jobs. If `preferredOwner` is tied for the most jobs, that owner loses a job.
    */
   shed(preferredOwner: object | string): Job | undefined {
     let owner: unknown = preferredOwner;

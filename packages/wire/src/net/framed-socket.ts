@@ -18,20 +18,23 @@ export const QUEUE_MAX_BYTES: number = 2 * FRAME_BODY_MAX_BYTES;
 const CHUNK_BYTES: number = 256 * 1024;
 
 /**
- * A connection is in lockstep when reads and writes strictly alternate. After this many writes in
- * lockstep, frames are flushed at once instead of batched.
+ * A connection is "in lockstep" when reads and writes strictly alternate, as when a client waits
+ * for each reply before it sends the next request. Batching then only adds delay. So after this
+ * many such writes, each frame is flushed at once.
  */
 const LOCKSTEP_THRESHOLD_FRAMES = 32;
 
 /**
- * A batch of this many frames is flushed before the event loop turn ends. Otherwise, on one busy
- * connection, each side would idle while the other processes everything in flight.
+ * A batch is flushed as soon as it has this many frames, without waiting for the end of the event
+ * loop turn. The other side can then start on these frames while this side produces more. Otherwise
+ * the two sides of a busy connection would take turns being idle.
  */
 const BATCH_FRAMES_MAX = 64;
 
 /**
- * Each pending socket write costs hundreds of bytes of overhead, however small it is. Once this
- * many are pending, further frames are coalesced until those writes complete or the frames reach
+ * Each pending socket write uses hundreds of bytes of memory, however little data it has. Once this
+ * many writes are pending, further frames are held back and coalesced into one write. That write is
+ * made when the pending writes complete, or when the held frames reach
  * {@link COALESCED_FLUSH_BYTES}.
  */
 const PENDING_WRITES_MAX = 16;
@@ -41,8 +44,8 @@ const COALESCED_FLUSH_BYTES: number = 8 * 1024;
 const LINGER_MS = 1000;
 
 /**
- * Callbacks of a {@link FramedSocket}. They run on socket events. The only methods that call them
- * before returning are `deliverBufferedBodies` and `resumeFrames`.
+ * Callbacks of a {@link FramedSocket}. They normally run from socket events. Only two methods call
+ * them synchronously: `deliverBufferedBodies` and `resumeFrames`.
  */
 export interface FramedSocketHandlers {
   /** Receives a frame's body. Throwing a DecodeError signals a protocol violation. */
@@ -58,16 +61,16 @@ export interface FramedSocketHandlers {
 }
 
 /**
- * Frames over one socket, with batched writes and a bounded queue. Every failure is a
- * ConnectionError.
+ * Sends and receives length-prefixed frames over one socket, with batched writes and a bounded send
+ * queue. Every failure is a ConnectionError.
  */
 export class FramedSocket {
   readonly address: string;
   handlers: FramedSocketHandlers;
   /**
-   * A frame reader with admission control: it can stop at any frame until that frame may be
-   * processed. If set, it receives all input from the next read on, and `handlers.onBody` is not
-   * called.
+   * An optional replacement for the built-in frame decoder, for admission control. It can pause
+   * before any frame, until the server has the capacity to process that frame. Once set, it
+   * receives all further input, and `handlers.onBody` is not called.
    */
   admissionReader: AdmissionReader | null = null;
   readonly #socket: ByteStream;
@@ -75,6 +78,10 @@ export class FramedSocket {
   readonly #decoder: FrameDecoder = new FrameDecoder(HELLO_BODY_MAX_BYTES);
   readonly #outgoing: OutgoingFrames = new OutgoingFrames();
   readonly #queueMaxBytes: number;
+  /**
+   * Keeps the event loop spinning briefly while a quick reply is expected. Null unless waking an
+   * idle event loop takes noticeable time.
+   */
   readonly #busyPoll: BusyPoll | null;
   readonly #onFlushTimer = (): void => this.flush();
   #flushTimer: StackTimer | null = null;
@@ -136,10 +143,11 @@ export class FramedSocket {
   }
 
   /**
-   * Whether the socket applies backpressure; if so, `onDrain` will follow. If `isFull` is false
-   * after a {@link flush}, do not wait for `onDrain`. Up to 72 KiB may still be queued (the
-   * socket's own buffer plus {@link COALESCED_FLUSH_BYTES}), but those bytes are sent
-   * automatically.
+   * Whether the socket applies backpressure. `onDrain` follows only if this is true.
+   *
+   * If this is false after a {@link flush}, up to 72 KiB may still be queued: the socket's own
+   * buffer plus {@link COALESCED_FLUSH_BYTES}. Those bytes are sent automatically, so do not wait
+   * for `onDrain`.
    */
   get isFull(): boolean {
     return this.#isFull;
@@ -161,8 +169,9 @@ export class FramedSocket {
   }
 
   /**
-   * Queues a frame, or part of one, until {@link flush} or the end of this turn. Flushes at once if
-   * the two sides are in lockstep or the batch is full. Does nothing unless the socket is open.
+   * Queues a frame, or part of one, until {@link flush} or the end of this event loop turn. Flushes
+   * at once if the batch is full, or if reads and writes are alternating (see
+   * {@link LOCKSTEP_THRESHOLD_FRAMES}). Does nothing unless the socket is open.
    */
   write(bytes: Uint8Array, start = 0, end: number = bytes.length): void {
     if (this.#state !== "open") return;
@@ -180,7 +189,10 @@ export class FramedSocket {
     this.#afterEnqueue();
   }
 
-  /** Like {@link write}, for a Ping or Pong, which must not disturb the detection of lockstep. */
+  /**
+   * Queues a Ping or Pong. Unlike {@link write}, it is not counted when detecting whether reads and
+   * writes alternate.
+   */
   writeControl(frame: Uint8Array): void {
     if (this.#state !== "open") return;
     this.#enqueue(frame, 0, frame.length);
@@ -222,8 +234,8 @@ export class FramedSocket {
 
   /**
    * Writes up to `maxBytes` of the queue. `#isFull` is set only if `socket.write` returns false,
-   * because only then will a drain event come to clear it. The size of a write is no guide: the
-   * operating system may accept even a large one at once.
+   * because only then will a drain event clear the flag. A large write does not imply backpressure:
+   * the operating system may accept all of it at once.
    */
   #writeChunk(maxBytes: number): void {
     const chunks = this.#outgoing.take(maxBytes);
@@ -305,7 +317,7 @@ export class FramedSocket {
     });
   }
 
-  /** Continues with the input at which {@link admissionReader} has stopped. */
+  /** Resumes delivering frames after {@link admissionReader} has paused. */
   resumeFrames(): void {
     this.#deliver(() => this.admissionReader?.resume());
   }

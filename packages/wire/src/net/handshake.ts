@@ -27,7 +27,11 @@ export interface HandshakeOptions {
   onRejected(error: ConnectionError): void;
 }
 
-/** The listener's side of the handshake. Owns an accepted socket until its hello has a reply. */
+/**
+ * The server's side of the handshake. The client opens with a `Hello` message, and the server
+ * replies with its own `Hello` or a refusal. This class owns the accepted socket until that reply
+ * is queued.
+ */
 export class Handshake {
   readonly #options: HandshakeOptions;
   readonly #socket: FramedSocket;

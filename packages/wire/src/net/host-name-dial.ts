@@ -41,7 +41,10 @@ export interface HostNameDialOptions {
   readonly host: string;
   readonly stack: NetworkStack;
   readonly resolver: HostResolver;
-  /** Calls `onAccepted` when the TCP connection is established, before the hello is sent. */
+  /**
+   * Starts an attempt to connect to `ip`. Calls `onAccepted` when the TCP connection is
+   * established, before the handshake message (the hello) is sent.
+   */
   readonly dialAt: (ip: string, onAccepted: () => void) => Attempt;
 }
 
@@ -178,9 +181,9 @@ export class HostNameDial {
 }
 
 function relevanceRank({ kind, refusal, accepted }: ConnectionError): number {
-  // One address may accept the TCP connection and then fail, while another refuses it. Report the
-  // first of these errors. A hung process still accepts connections, and "refused" would wrongly
-  // suggest that the process has exited.
+  // An error after the TCP connection was accepted ranks above another address's "refused". A hung
+  // process still accepts connections, and reporting "refused" would wrongly suggest that the
+  // process has exited.
   if (accepted) return KINDS_BY_RELEVANCE.indexOf("reset");
   const rank = KINDS_BY_RELEVANCE.indexOf(kind);
   return rank === -1 || refusal?.code === "wrongNode" ? KINDS_BY_RELEVANCE.length : rank;

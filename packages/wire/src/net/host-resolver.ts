@@ -22,7 +22,7 @@ export type Resolution = readonly string[] | Error;
 /** One query to the system's resolver. It cannot be canceled. */
 export type Lookup = (host: string) => Promise<readonly string[]>;
 
-/** The clock of a network stack. */
+/** The current time and timers: the part of `NetworkStack` that the resolver needs. */
 interface Clock {
   nowMs(): number;
   after(delayMs: number, fn: () => void): StackTimer;

@@ -19,8 +19,8 @@ import {
 } from "./unauthenticated-sockets.ts";
 
 /**
- * The number of sockets allowed beyond `connectionsMax`. They are accepted only to be sent a
- * refusal. Any further sockets are closed silently.
+ * How many sockets are accepted beyond `connectionsMax`, only to tell their clients that there are
+ * too many connections. Any further sockets are closed without a message.
  */
 const REFUSED_SOCKETS_MAX = 32;
 
@@ -31,8 +31,9 @@ const DEFAULT_KEEP_ALIVE: KeepAliveOptions = { intervalMs: 5000, silenceMs: 20_0
 const READ_PAUSE_BYTES: number = 1024 * 1024;
 
 /**
- * A listener's TLS settings. The listener verifies every certificate, and checks that a peer's
- * certificate matches the node id in its hello.
+ * A listener's TLS settings. The listener verifies every certificate. Each connection begins with a
+ * handshake message, the hello. If the hello comes from another node, its node id must match the
+ * certificate.
  */
 export interface ListenerSecurity extends TlsSetup {
   readonly clusterId: string;
@@ -87,8 +88,9 @@ export interface ListenOptions {
   /** A socket is closed if its handshake takes longer. */
   readonly helloTimeoutMs: number;
   /**
-   * Validates a well-formed hello of this protocol version, and returns the reply. `identity` and
-   * `isEncrypted` are those of the {@link Connection}.
+   * Decides whether to accept a hello, and returns the reply. Called only if the hello is
+   * well-formed and has this protocol version. `identity` is the node, user or administrator that
+   * the remote certificate names. `isEncrypted` says whether the {@link Connection} uses TLS.
    */
   accept(
     hello: Hello,
@@ -97,8 +99,8 @@ export interface ListenOptions {
     isEncrypted: boolean,
   ): HelloAnswer | Promise<HelloAnswer>;
   /**
-   * Called after the reply to the hello is queued. Messages may follow in the same event loop
-   * iteration.
+   * Called for each accepted connection, once the reply to its hello is queued. The returned
+   * handlers may receive messages in the same event loop iteration.
    */
   onConnection(connection: Connection): ConnectionHandlers;
   /** Reports a socket that failed its handshake, for logging. */
@@ -108,13 +110,16 @@ export interface ListenOptions {
   /** Limit of a send queue; beyond it the connection fails with `overflow`. Default: 16 MiB. */
   readonly queueMaxBytes?: number;
   /**
-   * Enables plain TLS with Node.js's own options. Unlike with `security`, no Quorate identity is
-   * verified or reported.
+   * Enables TLS, and passes these options to Node.js. Unlike `security`, this option does not
+   * verify or report which Quorate node or user a certificate names.
    */
   readonly tls?: TlsOptions;
-  /** Instead of `tls`: enables TLS 1.3 with identities, and limits on unauthenticated sockets. */
+  /**
+   * An alternative to `tls`. Enables TLS 1.3, identifies nodes and users by their certificates, and
+   * limits the number of unauthenticated sockets.
+   */
   readonly security?: ListenerSecurity | undefined;
-  /** Default: the operating system's. */
+  /** The network implementation. Default: the operating system's real sockets. */
   readonly stack?: NetworkStack;
 }
 
@@ -124,7 +129,7 @@ export type HelloAnswer = Hello | HelloRefused;
 /** A port that accepts connections. */
 export interface Listener {
   readonly host: string;
-  /** The bound port, also if 0 was requested. */
+  /** The bound port. If port 0 was requested, this is the port that the system chose. */
   readonly port: number;
   /** Connections that have completed the handshake. */
   readonly connections: ReadonlySet<Connection>;
@@ -158,7 +163,10 @@ class ListeningPort implements Listener {
   /** Every accepted socket, including those still in a handshake. */
   readonly #sockets: Set<ByteStream> = new Set();
   readonly #handshakes: Set<Handshake> = new Set();
-  /** Null without `security` or `clients`. */
+  /**
+   * Enforces the limits on unauthenticated sockets. Null if neither the `security` nor the
+   * `clients` option is set.
+   */
   readonly #unauthenticatedSockets: UnauthenticatedSockets | null;
   #refusedCount = 0;
   #peerCount = 0;
@@ -310,8 +318,8 @@ class ListeningPort implements Listener {
   }
 
   /**
-   * Runs before `accept`, so that no state is kept for a caller whose certificate does not match
-   * its hello.
+   * Returns a refusal if the connection lacks required TLS, or if its certificate does not match
+   * its hello. Runs before `accept`, so that the server keeps no state for such a connection.
    */
   #checkTls({ encrypted, remoteCertificate }: ByteStream, hello: Hello): HelloRefused | null {
     const { security } = this.#options;

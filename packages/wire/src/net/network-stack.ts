@@ -41,7 +41,10 @@ export interface ByteStream {
   /** Set before the stream's first data, if the other side has presented a certificate. */
   readonly remoteCertificate?: RemoteCertificate | undefined;
   setNoDelay(noDelay: boolean): unknown;
-  /** The stream takes ownership of `chunk`. `onSent` follows once the operating system has accepted it. */
+  /**
+   * The stream takes ownership of `chunk`. `onSent` is called once the operating system has
+   * accepted the chunk.
+   */
   write(chunk: Uint8Array, onSent?: () => void): unknown;
   /** Buffers writes until `uncork`, to send them together. */
   cork(): void;

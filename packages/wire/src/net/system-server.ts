@@ -11,8 +11,8 @@ const BACKLOG = 511;
 const TLS_HANDSHAKE_FIRST_BYTE = 0x16;
 
 /**
- * The size of one TLS record. While a socket waits for its TLS handshake to start, reading pauses
- * once more than this is buffered.
+ * The size of one TLS record. `onTlsOffered` may postpone a client's TLS handshake. In the
+ * meantime, the client's bytes are buffered, and reading pauses once the buffer exceeds this size.
  */
 const PRE_HANDSHAKE_BUFFER_MAX_BYTES: number = 16 * 1024;
 

@@ -61,7 +61,7 @@ export const systemStack: NetworkStack = {
   wakesSlowly: true,
 };
 
-/** The most that Node.js reads at once. */
+/** The most bytes that Node.js reads from a socket at once. */
 const READ_BUFFER_BYTES: number = 64 * 1024;
 
 /** Shared by all outgoing sockets: each read is copied out before the next one starts. */

@@ -3,7 +3,10 @@ import { ConnectionError } from "./connection-error.ts";
 import { HandshakeQueue, type QueuedHandshake } from "./tls/handshake-queue.ts";
 import type { ByteStream, NetworkStack, StackTimer } from "./network-stack.ts";
 
-/** Limits on the sockets of a TLS port whose other side has not proved who it is. */
+/**
+ * Limits on the number of sockets that a TLS port has accepted, but that have not authenticated
+ * yet.
+ */
 export interface UnauthenticatedLimits {
   /** The limit across all addresses. Sockets from cluster members' addresses do not count. */
   readonly totalMax: number;
@@ -65,7 +68,10 @@ export class UnauthenticatedSockets {
     this.#handshakeQueue = new HandshakeQueue(options.stack);
   }
 
-  /** Takes an accepted socket, and may close it or another one. */
+  /**
+   * Starts tracking a newly accepted socket. If that exceeds a limit, closes this socket or an
+   * older one.
+   */
   add(socket: ByteStream): void {
     const { stack, helloTimeoutMs } = this.#options;
     const host = (socket.remoteAddress ?? "?").replace(/^::ffff:(?=\d+\.)/u, "");
@@ -101,8 +107,8 @@ export class UnauthenticatedSockets {
   }
 
   /**
-   * Hands the hello deadline over to the caller, which is about to read the hello. Cancels the
-   * timer here, and returns the milliseconds since the socket was accepted.
+   * Call just before reading the socket's hello. Cancels this class's hello timer, so the caller
+   * must enforce the rest of the timeout. Returns the milliseconds since the socket was accepted.
    */
   awaitHello(socket: ByteStream): number {
     const pending = this.#pending.get(socket);
@@ -140,8 +146,9 @@ export class UnauthenticatedSockets {
     } else if (this.#exceedsAfterPruning(this.#nonMembers, nonMembersMax)) {
       const [oldest] = this.#nonMembers;
       victim = this.#findIdle(this.#nonMembers) ?? oldest;
-      // Slow logins from a few hosts must not lock out everyone else. So instead of the new socket,
-      // evict the oldest one if its grace period is over.
+      // If no older socket is idle, the new socket would be closed, and slow logins from a few
+      // hosts could lock out everyone else. So evict the oldest socket instead, if its grace period
+      // is over.
       if (victim === newest && oldest !== undefined && this.#isPastGracePeriod(oldest)) {
         victim = oldest;
       }

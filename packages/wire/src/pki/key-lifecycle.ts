@@ -7,8 +7,8 @@ import type { Validity } from "./validity.ts";
 import { LIFETIME_DAYS, resolveValidity } from "./validity.ts";
 
 /**
- * Creates a cluster key: the certificate and private key of the cluster's own CA. It is valid for
- * 20 years by default.
+ * Creates a cluster key: the certificate and private key of the cluster's own CA. Whoever holds the
+ * cluster key is the cluster's admin. The certificate is valid for 20 years by default.
  */
 export async function createClusterKey(
   clusterId: string,
@@ -57,9 +57,10 @@ export async function rotateClusterKey(
     usage: "cross",
     uri: null,
   });
-  // Normally the admin authenticates with the CA's self-signed certificate. During a rotation, some
-  // nodes trust only the old CA, so the admin's chain must include the cross certificate. But a
-  // chain ends at a self-signed certificate. The admin therefore gets a separate leaf certificate.
+  // Normally the admin uses the CA's self-signed certificate as its client certificate. During a
+  // rotation, some nodes trust only the old CA, so the admin's chain must lead to the old CA
+  // through the cross-signed certificate. But verification stops at a self-signed certificate, and
+  // would never get that far. The admin therefore gets a separate leaf certificate.
   const adminCertificate = await signCertificate({
     validFromMs,
     expiresAtMs,

@@ -1,4 +1,7 @@
-/* The only file that uses the X.509 library. Import it with `import()`: it is slow to load. */
+/*
+ * This is the only file that uses the X.509 library, which is slow to load. So import this file
+ * lazily, with `import()`.
+ */
 import "reflect-metadata";
 import { createPrivateKey, createPublicKey, randomBytes, webcrypto } from "node:crypto";
 import { isIP } from "node:net";
@@ -7,7 +10,7 @@ import { timedSerial } from "../protocol/identity.ts";
 import type { Validity } from "./validity.ts";
 import type {} from "./web-crypto.ts";
 
-/** The holder of a certificate. */
+/** The name and private key of a certificate's subject or issuer. */
 export interface CertificateHolder {
   readonly clusterId: string;
   readonly commonName: string;
@@ -25,6 +28,7 @@ export interface CertificateFields extends Required<Validity> {
   readonly subject: CertificateHolder;
   readonly issuer: CertificateHolder;
   readonly usage: CertificateUsage;
+  /** A URI that identifies the subject. It is stored as a subject alternative name. */
   readonly uri: string | null;
   /** Host names and IP addresses. */
   readonly hosts?: readonly string[];
@@ -83,8 +87,9 @@ function publicKeyOf({ privateKey }: CertificateHolder): x509.PublicKey {
 function usageExtensions(usage: CertificateUsage): x509.Extension[] {
   const { digitalSignature, keyCertSign } = x509.KeyUsageFlags;
   if (usage === "root" || usage === "cross") {
-    // A root CA has path length 1, so that it can cross-sign the CA that replaces it. It needs
-    // digitalSignature because the admin presents the root certificate itself as a TLS client
+    // A root CA's path length constraint is 1, which allows one more CA below the root. The root
+    // needs this to cross-sign the CA that replaces it. The digitalSignature usage is needed
+    // because the cluster's administrator presents the root certificate itself as a TLS client
     // certificate.
     return [
       new x509.BasicConstraintsExtension(true, usage === "root" ? 1 : 0, true),

@@ -8,14 +8,16 @@ import { nameCharacters, passwordBytes } from "./limit-table.ts";
 import type { KeyRange } from "./store.ts";
 
 /**
- * The capability that a node announces if it supports access control: users, roles, and logged
- * commands that record which user sent them. Access control needs data format level 5.
+ * The capability that a node announces if it supports access control: users, roles, and log entries
+ * that record which user sent them. The cluster can use access control once its data format has
+ * been upgraded to level 5.
  */
 export const ACCESS_CAPABILITY = "access";
 
 /**
- * Roles that always exist and cannot be changed. `root` has every permission. `application` may send
- * commands to the custom state machine of embedded nodes.
+ * Roles that always exist and cannot be changed. `root` has every permission. `faults` may monitor
+ * the cluster, and inject faults into nodes that run with `--allow-faults`. `application` may send
+ * commands to the custom state machine of nodes that are embedded in a user's program.
  */
 export const BUILT_IN_ROLES = [
   "root",
@@ -56,14 +58,14 @@ const PERMISSION = t.tuple("permission", {
  */
 export type Credential =
   /**
-   * A certificate signed by the cluster's own CA. It is valid only while the store lists its serial
-   * for the user.
+   * A certificate signed by the cluster's built-in CA. The certificate is valid only while its
+   * serial number is listed in the user's record.
    */
   | { readonly kind: "certificate"; readonly serial: string }
   /**
-   * A certificate of which the store has no record. Either the operator's own CA issued it, or it
-   * was issued after the backup from which the cluster was restored. It is valid unless its serial
-   * was revoked for the user.
+   * A certificate of which the store has no record. Either an external CA issued it, or it was
+   * issued after the backup from which the cluster was restored. The certificate is valid unless
+   * its serial number was revoked for the user.
    */
   | { readonly kind: "externalCertificate"; readonly serial: string }
   /**
@@ -81,7 +83,10 @@ const PRINCIPAL_KINDS = ["admin", "certificate", "externalCertificate", "passwor
 
 export const PRINCIPAL = t.custom("principal", asPrincipal, principalFields);
 
-/** `["admin"]`, or the kind of credential, the user's name, and the serial or the password's version. */
+/**
+ * Encodes a principal as an array: `["admin"]` for the admin, `[kind, name, serial]` for a user
+ * with a certificate, or `["password", name, version]` for a user with a password.
+ */
 function principalFields(principal: Principal): unknown[] {
   if (principal.kind === "admin") return ["admin"];
   const { name, credential } = principal;
@@ -169,7 +174,7 @@ const USER = t.tuple("user", {
   roles: t.list(t.text),
   hasPassword: t.boolean,
   certificates: t.list<UserCertificate>(CERTIFICATE),
-  /** Serials of revoked certificates from the operator's own CA. */
+  /** Serial numbers of revoked certificates from an external CA. */
   revokedSerials: t.list(t.text),
 });
 
@@ -213,7 +218,8 @@ export function decodeAccessChanges(data: Uint8Array): AccessChange[] {
 }
 
 /** The longest password, in bytes of UTF-8. */
-// The cast keeps the published type, the literal 1024.
+// The cast keeps this constant's type in the public API as the literal `1024`, rather than
+// `number`.
 export const PASSWORD_MAX_BYTES = passwordBytes.value as 1024;
 
 /**

@@ -69,7 +69,10 @@ const FIELDS_BY_FAULT_KIND = {
     term: t.nullable(t.integer),
   },
 };
-/** One end of a link that drops or delays messages, without reordering them. */
+/**
+ * An injected fault that makes a node drop or delay the messages to or from one peer, without
+ * reordering them. Unlike {@link LinkFault}, it can also vary the delay.
+ */
 export interface WeakLink extends t.ObjectOf<
   typeof FIELDS_BY_FAULT_KIND.link,
   { readonly kind: "link" }
@@ -83,8 +86,8 @@ export interface DiskFault extends t.ObjectOf<
   { readonly kind: "disk" }
 > {}
 /**
- * Intercepts matching messages as they leave a node (`to`) or reach it (`from`). A null field
- * matches all.
+ * An injected fault that intercepts matching messages as they leave a node (`to`) or reach it
+ * (`from`). A field that is null matches every message.
  */
 export interface Gate extends t.ObjectOf<
   typeof FIELDS_BY_FAULT_KIND.gate,
@@ -92,8 +95,8 @@ export interface Gate extends t.ObjectOf<
 > {}
 
 /**
- * An injected fault that targets one node's link, disk or messages. Each such fault expires on its
- * own.
+ * An injected fault that is aimed at one part of a node: a link, the disk, or certain messages.
+ * Each fault has its own expiry time.
  */
 export type AimedFault = WeakLink | DiskFault | Gate;
 

@@ -7,8 +7,10 @@ export interface StatusAt {
 }
 
 /**
- * Groups nodes by their cluster. Nodes of a cluster that a restore or recovery has superseded are
- * left out. A node whose cluster cannot be identified yet joins the first compatible group.
+ * Groups nodes by their cluster. In a node's status, `origin` is the cluster's unique id. A restore
+ * or recovery creates a cluster with a new `origin`, and lists the old ones in `replaces`. Nodes of
+ * those old clusters are left out. A node that has no `origin` yet goes into the first group that
+ * it could belong to.
  */
 export function distinctClusters<Node extends StatusAt>(nodes: readonly Node[]): Node[][] {
   const supersededOriginIds = new Set(nodes.flatMap(({ status }) => status.replaces ?? []));
@@ -45,8 +47,8 @@ function areDifferentClusters(a: NodeStatus, b: NodeStatus): boolean {
 }
 
 /**
- * Whether `other` rejects `node` for having the wrong data directory, and lists a member of the
- * same name at another address.
+ * Whether two different nodes use the name of `node`. That is assumed if `other` refuses
+ * connections from `node`, and lists a member with that name at a different address.
  */
 function hasNameConflict(node: NodeStatus, other: NodeStatus): boolean {
   if (!isRefusedBy(node, other)) return false;
@@ -61,15 +63,21 @@ function hasNameConflict(node: NodeStatus, other: NodeStatus): boolean {
 }
 
 /**
- * Whether `node` belongs to a new cluster that reuses addresses from the cluster of `oldNode`. The
- * sign of that is that one of the two nodes refuses the other's connection. A wiped member of the
- * old cluster is refused too, but it never has a leader. So `node` must also have a leader.
+ * Whether `node` belongs to a new cluster that reuses addresses from the cluster of `oldNode`. In
+ * that case one of the two nodes refuses the other's connection. A refusal alone is not proof,
+ * because a member of the old cluster whose data was wiped is refused too. Such a member never has
+ * a leader, so `node` must also have a leader.
  */
 function isInRebuiltCluster(node: NodeStatus, oldNode: NodeStatus): boolean {
   if (typeof oldNode.origin !== "string" || !isMemberWithLeader(node)) return false;
   return isRefusedBy(node, oldNode) || isRefusedBy(oldNode, node);
 }
 
+/**
+ * Whether `other` refuses connections from `node` because of its data: either the data directory is
+ * not the one that `other` knows for that member (`wrongIncarnation`), or the data comes from a
+ * different cluster history (`otherHistory`).
+ */
 function isRefusedBy(node: NodeStatus, other: NodeStatus): boolean {
   const code = node.peers.find(({ id }) => id === other.nodeId)?.refusalCode;
   return code === "wrongIncarnation" || code === "otherHistory";

@@ -4,12 +4,15 @@ import { ADDRESS_MAPS, type Founder, FOUNDER_MAPS, REPLACES_MAX } from "./log-en
 import { needsOperatorField } from "./older-texts.ts";
 
 /**
- * Capability of a node that supports the `Found` and `Join` requests. `Found` (as in "to found a
- * company") creates a cluster. The cluster's initial members are called founders.
+ * Advertised by a node that supports the `Found` and `Join` requests. The `Found` request
+ * bootstraps a new cluster. The cluster's initial members are called founders.
  */
 export const FOUNDING_CAPABILITY = "founding";
 
-/** Capability of a node that can create a cluster from a backup: it supports Upload. */
+/**
+ * Advertised by a node that can create a cluster from a backup, which it receives through `Upload`
+ * requests.
+ */
 export const RESTORE_CAPABILITY = "restore";
 
 /**
@@ -25,8 +28,8 @@ const RESTORE = t.map("restore", {
   /** The store's first revision, above every revision of the cluster that was backed up. */
   revision: t.integer,
   /**
-   * The origin ids of the earlier clusters that the restored one supersedes, newest first. A
-   * cluster gets a new origin id whenever it is created, restored or recovered.
+   * The ids of the earlier clusters that the restored cluster replaces, newest first. Each is an
+   * origin id: a unique id that a cluster gets whenever it is created, restored or recovered.
    */
   replaces: t.where(
     t.list(t.identifier),
@@ -39,15 +42,16 @@ const RESTORE = t.map("restore", {
    */
   addresses: ADDRESS_MAPS,
   /**
-   * Certificates issued between this time and the restore are accepted, although the backup has no
-   * record of them.
+   * The backup has no record of certificates that were issued after this time. The restored cluster
+   * accepts them anyway, if they were issued before the restore.
    */
   unrecordedSinceMs: t.optional(t.integer),
 });
 
 /**
- * The first phase of creating a cluster. A node without data promises to create the cluster only
- * with these founders. Each founder is identified by its node id and the id of its data directory.
+ * A promise by a node without data that it will create a cluster only with these initial members
+ * (`founders`). Collecting these promises is the first phase of bootstrapping. Each member is
+ * identified by its node id and the id of its data directory.
  */
 export interface Reservation extends t.ObjectOf<typeof RESERVATION> {}
 export const RESERVATION = {
@@ -63,10 +67,10 @@ export const RESERVATION = {
 };
 
 /**
- * What a node without data waits for.
- * - `init`: it knows of no cluster.
- * - `quorum`: the cluster exists, but has no leader that this node can reach.
- * - `admission`: the leader has not added it yet.
+ * What a node without data is waiting for.
+ * - `init`: for `quorate init`, because the node knows of no cluster.
+ * - `quorum`: for a leader. The cluster exists, but has no leader that this node can reach.
+ * - `admission`: for the leader to add this node as a member.
  */
 export type WaitingReason = "init" | "quorum" | "admission";
 
@@ -90,9 +94,9 @@ export const WAITING_STATUS = t.map("waiting status", {
    * member id.
    */
   name: t.identifier,
-  /** Its `initial-cluster`, sorted by id. */
+  /** The node's `initial-cluster` setting, sorted by id. */
   initialCluster: ADDRESS_MAPS,
-  /** The latest reservation that it has accepted, or null. */
+  /** The latest reservation that the node has accepted, or null. */
   reservation: t.nullable<Reservation>(t.map("reservation", RESERVATION)),
   /**
    * True if `reason` is `admission`, and the leader will not add the node until an operator acts.
@@ -100,8 +104,8 @@ export const WAITING_STATUS = t.map("waiting status", {
    */
   needsOperator: needsOperatorField("text"),
   /**
-   * Present if `quorate recover` has sealed this node: taken it out of its old cluster, and set its
-   * data aside.
+   * True if `quorate recover` has taken this node out of its old cluster and set its data aside.
+   * Otherwise absent.
    */
   isSealed: t.laxFlag,
   /** Present if the node supports {@link RestorePlan.unrecordedSinceMs}. */

@@ -7,9 +7,10 @@ import { NEEDS_TLS } from "./older-texts.ts";
 export const PROTOCOL_VERSION = 1;
 
 /**
- * Capability of a node that supports origins. An origin is the unique id of a lineage, which is the
- * cluster history that starts at one bootstrap, restore or recovery. Such a node can decode the
- * origin in a membership configuration, and reports its own origin in its hello.
+ * Capability of a node that supports origin ids. Every bootstrap, restore or recovery starts a new
+ * history of the cluster, called a lineage. The origin is that history's unique id. A node with
+ * this capability can decode the origin in a membership configuration, and reports its own origin
+ * in its handshake message ({@link Hello}).
  */
 export const ORIGIN_CAPABILITY = "origin";
 
@@ -52,8 +53,9 @@ export const BATCHES_CAPABILITY = "batches";
 export const LARGE_VALUES_CAPABILITY = "large-values";
 
 /**
- * Capability of a node that supports store level 7 (deletes of any size, and long transactions), and
- * of a client that can decode the reply to a long transaction.
+ * Capability of a node that supports store level 7: deletes of any size, and transactions with more
+ * operations than the default limit. A client announces this capability if it can decode the reply
+ * to such a transaction.
  */
 export const LARGE_REVISIONS_CAPABILITY = "large-revisions";
 
@@ -136,8 +138,9 @@ const UNCHECKED_HELLO = t.message("Hello", 0x01, {
    */
   configurationIndex: t.addedLater(t.nullable(t.integer), null),
   /**
-   * The origin of the node's lineage, once committed. A node that joined with an empty log reports
-   * the origin of the cluster that it joined. Absent if the node knows of none, and from a client.
+   * The id of the cluster history that the node belongs to (see {@link ORIGIN_CAPABILITY}), once
+   * that id is committed. A node that joined with an empty log reports the origin of the cluster
+   * that it joined. Absent if the node knows of none, and from a client.
    */
   origin: t.optional(t.identifier, null),
   /**
@@ -146,9 +149,9 @@ const UNCHECKED_HELLO = t.message("Hello", 0x01, {
    */
   isEmpty: t.optional(t.boolean, false),
   /**
-   * The nodes that the sender knows, each with its incarnation (data directory id). While a cluster
-   * is forming, this lists all of them, including the sender, sorted by id. Afterwards it lists
-   * some of the members that the sender has admitted. Absent from a client.
+   * Nodes that the sender knows, each with its incarnation (data directory id). During bootstrap,
+   * the list has every node that the sender knows, including itself, sorted by id. Afterwards it
+   * has some of the members whose connections the sender has accepted. Absent from a client.
    */
   acquaintances: t.optional(FOUNDERS, null),
   /**
@@ -157,8 +160,8 @@ const UNCHECKED_HELLO = t.message("Hello", 0x01, {
    */
   epochs: t.optional(EPOCHS, null),
   /**
-   * The origins of up to 8 lineages that the node's lineage has superseded, newest first. Absent
-   * means none.
+   * The origin ids of up to 8 earlier clusters that the node's cluster has replaced through a
+   * restore or recovery, newest first. Absent means none.
    */
   replaces: REPLACES,
   /** From a node that dials a peer: the URL at which it serves etcd's API. Absent if it does not. */
@@ -171,8 +174,8 @@ const UNCHECKED_HELLO = t.message("Hello", 0x01, {
     null,
   ),
   /**
-   * Between peers: the revision of the sender's store. The store is in the last epoch listed in
-   * `epochs`.
+   * Between peers: the current revision of the sender's store. That revision belongs to the last
+   * epoch in `epochs`.
    */
   revision: t.optional(t.integer, null),
   /** Between peers: the sender leads, or follows a leader. Absent means false. */
@@ -193,8 +196,8 @@ const UNCHECKED_HELLO = t.message("Hello", 0x01, {
    */
   versionsMaxBytes: t.optional(t.integer, null),
   /**
-   * From a node: the version of the request set that it supports. The requests of 0.3.0 and earlier
-   * are level 0.
+   * From a node: its version of the client API, which determines the requests that it supports.
+   * Releases up to 0.3.0 have version 0.
    */
   requestLevel: t.orNil(t.optional(t.integer, 0)),
   /** From a node: it has the setting `slow`, so a client should wait ten times as long for it. */

@@ -2,9 +2,9 @@ import type { NodeId } from "./ids.ts";
 import type { Configuration } from "./log-entry.ts";
 
 /**
- * What a verified certificate says about the other side of a connection (SECURITY.md). It comes from
- * one URI name: `quorate://CLUSTER/node/NAME`, `quorate://CLUSTER/user/NAME` or
- * `quorate://CLUSTER/admin`.
+ * What a verified certificate says about the other side of a connection (SECURITY.md). The identity
+ * comes from a URI in the certificate's Subject Alternative Name: `quorate://CLUSTER/node/NAME`,
+ * `quorate://CLUSTER/user/NAME` or `quorate://CLUSTER/admin`.
  */
 export interface Identity {
   /** `admin` is the holder of the cluster key, who has every permission and is not a user. */
@@ -20,7 +20,7 @@ export interface Identity {
   readonly expiresAtMs: number;
 }
 
-/** The URI name that gives a certificate this identity. */
+/** The Subject Alternative Name URI that gives a certificate this identity. */
 export function identityUri({
   kind,
   clusterId,
@@ -53,9 +53,10 @@ export function nameOfMember(id: NodeId): string {
 /**
  * Whether the member `id` is provisional: it replaced a member of the same name, and no operator
  * has confirmed the replacement.
- * A replacement can be an accident: a host boots without its data volume, finds no data, and joins
- * again with its data on the root disk. The mistake may go unnoticed until the host's next reboot,
- * so the provisional status never expires.
+ *
+ * A replacement can be an accident. A host that boots without its data volume finds no data, joins
+ * as a new member, and writes to its root disk instead. The mistake may go unnoticed until the
+ * host's next reboot, so the provisional status never expires.
  */
 export function isProvisional(id: NodeId, configuration: Configuration): boolean {
   const name = nameOfMember(id);

@@ -1,11 +1,14 @@
 /*
- * The table of limits that a client can run into. Each export is one row, and its `beyond` says how
- * each API reacts when the limit is exceeded. The code takes its limits from here, `npm run fix`
- * generates docs/reference/limits.md from the rows and their headings, and a test exercises every
- * row.
- * The rows are separate exports so that a bundle holds only those that it uses. The state machine
- * enforces the store's limits when it applies an entry, so all members must agree on them. Changing
- * such a limit therefore needs a new store level (data format version).
+ * The table of limits that a client can run into. Each export is one row. A row's `beyond` field
+ * says how each API reacts when the limit is exceeded. The code takes its limits from here, and a
+ * test exercises every row. `npm run fix` generates docs/reference/limits.md from the rows and the
+ * headings between them.
+ *
+ * The rows are separate exports so that a bundler can drop unused rows.
+ *
+ * The state machine enforces the store's limits when it applies an entry, so all members must agree
+ * on those limits. Changing one therefore needs a new version of the store's data format (a new
+ * "store level").
  */
 import type { Limit } from "./limit.ts";
 

@@ -23,8 +23,8 @@ export interface LogEntry extends EntryId {
 }
 
 /**
- * The earliest and latest timestamps in a group of commands, from the leader's wall clock. A
- * command that has no timestamp is treated as if it could have been written at any time.
+ * The earliest and latest timestamps in a group of commands, from the leader's wall clock. If a
+ * command has no timestamp, the range is widened to cover all times.
  */
 export interface StampRange extends t.Of<typeof STAMP_RANGE> {}
 export const STAMP_RANGE = t.map("stamps", { earliestMs: t.integer, latestMs: t.integer });
@@ -75,23 +75,27 @@ export const FOUNDERS = sortedListField<Founder>(
 );
 
 /**
- * The maximum number of ids in `replaces` of an {@link Origin}. That list names the earlier
- * histories of a cluster that was restored or recovered, and must fit in a handshake message.
+ * A restore or recovery replaces a cluster's history with a new one. The cluster remembers the ids
+ * of at most this many replaced histories, in the `replaces` field of its {@link Origin}. The limit
+ * lets the list fit in a handshake message.
  */
 export const REPLACES_MAX = 8;
 
+/** The codec for the ids of the histories that a cluster has replaced. */
 export const REPLACED_ORIGINS = t.where(
   t.list(t.identifier),
   `a list of at most ${REPLACES_MAX} replaced origins`,
   ({ length }) => length <= REPLACES_MAX,
 );
+/** Like {@link REPLACED_ORIGINS}, but optional. */
 export const REPLACES = t.orEmpty(t.optional(REPLACED_ORIGINS, null));
 
 /**
- * Identifies one lineage, which is one unbroken history of a cluster. Each bootstrap, restore or
- * recovery starts a new lineage.
+ * Identifies one history of a cluster. Each bootstrap, restore or recovery starts a new history,
+ * with a new origin. So a server's origin says which history its log entries belong to.
+ *
  * The leader creates the origin by appending a configuration entry, once every member runs a
- * release that supports origins. A server's origin says which lineage its log entries belong to.
+ * release that supports origins.
  */
 export interface Origin extends t.Of<typeof ORIGIN> {}
 const ORIGIN = t.tuple(
@@ -105,8 +109,8 @@ const ORIGIN = t.tuple(
      */
     founders: FOUNDERS,
     /**
-     * The lineages that this one has replaced through a restore or a recovery, newest first: 1 to
-     * 8 of them. Absent if it has replaced none.
+     * The ids of the earlier histories that were replaced through a restore or a recovery, newest
+     * first. Holds 1 to 8 ids, or is absent if there are none.
      */
     replaces: omittedIfEmpty(REPLACED_ORIGINS),
   },
@@ -154,14 +158,19 @@ const UNCHECKED_CONFIGURATION = t.tuple(
     addresses: t.orNil(t.addedLater(SORTED_ADDRESS_PAIRS, [])),
     /** The ids of all former members. They can never be added again. */
     retired: t.orNil(t.addedLater(SORTED_NODE_IDS, [])),
-    /** Absent until the lineage has an origin. Every later configuration includes it. */
+    /** Absent until a leader has created the {@link Origin}. Every later configuration includes it. */
     origin: t.optional<Origin>(ORIGIN, null),
     /**
-     * The members that joined automatically and need no further approval. Absent if there are none.
-     * The id of such a member is its node name plus a suffix. The first member with a given name is
-     * listed at once. A replacement for that member is "provisional", and is not listed until
-     * approved. An operator approves the replacement by naming its id in a membership change. An
-     * older release drops this list. That is safe: the replacements only become provisional again.
+     * The members that joined automatically and need no further confirmation from an operator.
+     * Absent if there are none.
+     *
+     * A node that joins automatically gets an id made of its name and a suffix, such as
+     * `n1.3fa9c2`. The first member named `n1` is listed here at once. If `n1` loses its data and
+     * joins again with a new suffix, that may be an accident. So the new id is listed only after an
+     * operator confirms it in a membership change, such as `quorate member promote`.
+     *
+     * An older release drops this list. That is safe: the operator only has to confirm those ids
+     * again.
      */
     confirmed: omittedIfEmpty(SORTED_NODE_IDS),
   },

@@ -40,7 +40,7 @@ export type EventSeverity = "info" | "good" | "warning" | "bad";
 
 type Details = Readonly<Record<string, string | number | boolean | null>>;
 
-/** An event on a node, reported once. */
+/** Something that happened on a node, such as a vote or a role change. Each event is reported once. */
 export interface NodeEvent extends t.Of<typeof EVENT> {}
 const EVENT = t.map("event", {
   /** Increases by one with each event. It starts over when the node's process restarts. */

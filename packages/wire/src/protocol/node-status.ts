@@ -60,20 +60,26 @@ const PEER = t.map("peer", {
   lastContactMs: t.nullable(t.number),
   roundTripMs: t.nullable(t.number),
   /**
-   * Of the snapshot being sent to the peer: the bytes received so far, and the total size. Both are
-   * null if no snapshot is being sent.
+   * The progress of the snapshot being sent to the peer. `snapshotOffset` is the number of bytes
+   * received so far, and `snapshotBytes` is the total. Both are null if no snapshot is being sent.
    */
   snapshotOffset: t.addedLater(t.nullable(t.integer), null),
   snapshotBytes: t.addedLater(t.nullable(t.integer), null),
-  /** Catch-up rounds of a staging learner so far (Diss. §4.2.1). */
+  /**
+   * For a learner that is catching up to become a voter: the number of replication rounds so far
+   * (Raft dissertation §4.2.1).
+   */
   catchUpRounds: t.addedLater(t.nullable(t.integer), null),
-  /** Why the peer refuses this node, with a remedy. Null if no refusal is known. */
+  /** Why the peer refuses this node's connections, and how to fix that. Null if no refusal is known. */
   refusal: t.addedLater(t.nullable(t.text), null),
   /** This node is the leader, and the peer is not keeping up with its log. Absent means false. */
   lagging: t.defaulted(t.boolean, false),
   /** Raft messages received from the peer in the last complete second. Null or absent if unknown. */
   receivedPerSecond: t.defaulted(t.nullable(t.integer), null),
-  /** The error code of `refusal`, such as `wrongIncarnation`. Absent if it is not known. */
+  /**
+   * The error code that goes with the `refusal` text, such as `wrongIncarnation` (the peer knows
+   * this node with a different data directory). Absent if the code is not known.
+   */
   refusalCode: REFUSAL_CODE,
 });
 
@@ -87,7 +93,7 @@ export const TERM_RUN = t.map("term run", { term: t.integer, count: t.integer })
 /** A client that is connected without TLS. */
 export interface PlaintextClient extends t.Of<typeof PLAINTEXT_CLIENT> {}
 const PLAINTEXT_CLIENT = t.map("plaintext client", {
-  /** The name in its hello. */
+  /** The name that the client gave in its handshake. */
   name: t.shortName,
   address: t.address,
 });
@@ -134,9 +140,11 @@ const STATUS = t.map("status", {
   softwareVersion: t.shortName,
   /**
    * The data format version of the node's store. Null or absent if the node has no data, or runs
-   * 0.2.0 or earlier.
-   * While `isUpgradeHeld` is true, this is instead the version needed to open the data directory.
-   * That version can be newer than the store's, if `quorate finish-upgrade` was interrupted.
+   * release 0.2.0 or earlier.
+   *
+   * While an upgrade waits for `quorate finish-upgrade` (`isUpgradeHeld`), this is instead the
+   * format that software must support to open the data directory. If that command was interrupted,
+   * the directory's format can be newer than the store's.
    */
   format: t.defaulted(t.nullable(t.integer), null),
   /** The newest data format that the node's software supports. Null or absent whenever `format` is. */
@@ -166,7 +174,10 @@ const STATUS = t.map("status", {
   lastLogTerm: t.integer,
   /** Highest index known to be on this node's disk. */
   durableIndex: t.integer,
-  /** The latest entries as runs of terms, oldest first, ending at `lastLogIndex`. */
+  /**
+   * The terms of the latest log entries, run-length encoded, oldest first, ending at
+   * `lastLogIndex`.
+   */
   logTail: t.list<TermRun>(TERM_RUN),
   /** The store's revision. */
   revision: t.integer,
@@ -176,8 +187,8 @@ const STATUS = t.map("status", {
   /** Remaining fraction of the election timeout, from 0 to 1. Null on a leader. */
   electionTimerLeft: t.nullable(t.fraction),
   /**
-   * The current randomized election timeout, of which `electionTimerLeft` is a fraction. Only a
-   * node with the setting `slow` reports it.
+   * The current randomized election timeout, of which `electionTimerLeft` is a fraction. Reported
+   * only with the `slow` setting, which slows Raft down so that a person can follow it.
    */
   electionTimerMs: t.defaulted(t.nullable(t.number), null),
   electionTimeoutMs: t.number,
@@ -215,8 +226,9 @@ const STATUS = t.map("status", {
   /** Whether the node has been permanently removed from the cluster, and can be stopped. */
   retired: t.addedLater(t.boolean, false),
   /**
-   * The id of the cluster's history, which is new after each bootstrap, restore or recovery. Null
-   * or absent if the node knows none, or runs 0.1.
+   * An id that is generated each time the cluster is bootstrapped, restored from a backup, or
+   * recovered from a lost quorum. It distinguishes the cluster's data before such an event from the
+   * data after it. Null or absent if the node does not know the id, or runs release 0.1.
    */
   origin: t.defaulted(t.nullable(t.identifier), null),
   /** The `origin` values that this cluster had before its restores or recoveries, newest first. */
@@ -244,14 +256,14 @@ const STATUS = t.map("status", {
   /** When the store was at `compactRevision`, in ms since 1970. Null if that was not recorded. */
   oldestRevisionAtMs: t.defaulted(t.nullable(t.integer), null),
   /**
-   * The memory used by old revisions. They may use the rest of the quota, after `storeBytes`. Null
-   * if the node runs 0.2.
+   * The memory used by old revisions. They may use whatever part of the quota the current data
+   * (`storeBytes`) leaves free. Null if the node runs release 0.2.
    */
   historyBytes: t.defaulted(t.nullable(t.integer), null),
   /**
-   * The limit that forced this leader to compact revisions earlier than its `history-ms` setting
-   * specifies: `quota` or `history-bytes`. Release 0.3.0 may also report `memory`. Null if no limit
-   * did.
+   * The leader normally keeps old revisions for the time set by `history-ms`. If a size limit
+   * forced it to compact them sooner, this names the limit: `quota` or `history-bytes` (or
+   * `memory`, in release 0.3.0). Otherwise null.
    */
   historyShortenedBy: t.defaulted(t.nullable(t.identifier), null),
   /** Number of open leases. */
@@ -260,22 +272,25 @@ const STATUS = t.map("status", {
   watches: t.defaulted(t.integer, 0),
   /**
    * The time of the newest backup that a client has saved from this process, in ms since 1970. Null
-   * if there is none. Backups taken without a read barrier do not count.
+   * if there is none. A backup counts only if the node first confirmed that its state was current.
    */
   lastBackupAtMs: t.defaulted(t.nullable(t.integer), null),
-  /** Whether the node accepts SetFaults and AimFault. */
+  /** Whether the node accepts the fault injection requests, SetFaults and AimFault. */
   faultsAllowed: t.addedLater(t.boolean, false),
   /** Faults injected into the node's links. */
   faults: t.addedLater(LINK_FAULTS, []),
-  /** The faults injected by `AimFault` requests. Those that affect links also appear in `faults`. */
+  /**
+   * The injected faults that target a specific link, the disk or certain messages (see the
+   * `AimFault` request). Those that affect links also appear in `faults`.
+   */
   aimedFaults: t.defaulted(t.list(AIMED_FAULT), []),
   /**
-   * Hash of the user's own state machine at `lastApplied`. Null or absent if the node runs no such
-   * application, or the application has no `hash` method. If the application declares `hashVersion`
-   * N, the hash begins with `N:`. Only hashes of the same version are comparable.
+   * Hash of the application (a user-supplied state machine) at `lastApplied`. Null or absent if the
+   * node runs no application, or the application has no `hash` method. If the application sets its
+   * `hashVersion` to N, the hash begins with `N:`. Only hashes of the same version are comparable.
    */
   applicationHash: t.defaulted(t.nullable(HASH), null),
-  /** Null or absent from a node that runs 0.1. */
+  /** Null or absent if the node runs release 0.1. */
   security: t.defaulted(t.nullable<SecurityStatus>(SECURITY), null),
   /**
    * Set if the latest snapshot failed verification, and describes the failure. The node then does
@@ -292,12 +307,12 @@ const STATUS = t.map("status", {
    * `stalled` until the storage is repaired.
    */
   storageLoss: t.defaulted(t.nullable(t.text), null),
-  /** With the setting `slow`: how long each Raft message takes to reach this node. */
+  /** The artificial delay of each Raft message to this node. Present only with the `slow` setting. */
   messageDelayMs: t.optional(t.integer, 0),
   /**
-   * The application's `hashVersion`, set only if the node skipped computing `applicationHash` for
-   * this status. A null `applicationHash` can mean that the hash was skipped, or that the
-   * application has none. This field tells the two apart.
+   * Set only if the application has a `hash` method, but the node skipped calling it for this
+   * status. The value is the application's `hashVersion`. Without this field, a null
+   * `applicationHash` would look as if the application had no `hash` method.
    */
   skippedHashVersion: t.defaulted(t.nullable(t.integer), null),
 });

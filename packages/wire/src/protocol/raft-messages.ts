@@ -12,9 +12,9 @@ import * as t from "./codec/schema.ts";
 import { CONFIGURATION, type LogEntry } from "./log-entry.ts";
 
 /**
- * The codec for log entries, which travel as one binary field. Decoding copies them out of the
- * frame, because the log keeps them. When encoding, `encodeEntriesWithoutCopy` avoids copying large
- * entries, and returns null for small ones.
+ * The codec for log entries, which are sent as one binary field. Decoding copies the entries out of
+ * the network buffer, because the log keeps them in memory. Encoding first tries
+ * `encodeEntriesWithoutCopy`, which returns null unless the entries are large.
  */
 const ENTRIES_CODEC = t.custom<readonly LogEntry[]>(
   "bytes",
@@ -25,6 +25,11 @@ const ENTRIES_CODEC = t.custom<readonly LogEntry[]>(
   (entries) => encodeEntriesWithoutCopy(entries) ?? encodeEntriesCached(entries),
 );
 
+/**
+ * The codecs of the Raft messages. "Raft" cites the Raft paper, and "Diss." cites Ongaro's
+ * dissertation. For speed, `t.handWritten` gives the most frequent messages hand-written encoders
+ * and decoders.
+ */
 export const RAFT_CODECS = t.byType(
   /** Raft Figure 2, RequestVote RPC. */
   t.message("RequestVote", 0x10, {
@@ -132,7 +137,7 @@ export const RAFT_CODECS = t.byType(
       round: t.integer,
       /**
        * The sender's free disk space, present only if it is too little for the next snapshot. The
-       * core ignores it.
+       * Raft algorithm does not use this field.
        */
       freeBytes: t.optional(t.integer),
       /** Sent with `freeBytes`: how many more bytes of entries the follower will accept. */

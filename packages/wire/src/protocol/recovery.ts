@@ -29,8 +29,8 @@ const SURVIVOR_FIELDS = {
 };
 
 /**
- * A summary of a surviving node's log and configuration. A recovery seals each surviving node,
- * which takes the node out of the old cluster. From then on the summary does not change.
+ * A summary of a surviving node's log and configuration. The summary stops changing once the node
+ * is sealed, which means that the recovery has taken the node out of the old cluster.
  */
 export interface SurvivorLog extends t.Of<typeof SURVIVOR_LOG> {}
 const SURVIVOR_LOG = t.map("survivor log", {
@@ -66,8 +66,8 @@ const SURVIVOR_LOG = t.map("survivor log", {
 });
 
 /**
- * The recovery plan that every surviving node accepts when it is sealed. `lost` lists the members
- * that did not survive.
+ * The recovery plan. Every surviving node accepts the plan when it leaves the old cluster. `lost`
+ * lists the members that did not survive.
  */
 export interface RecoveryPlan extends t.Of<typeof RECOVERY_PLAN> {}
 export const RECOVERY_PLAN = t.map("plan", {

@@ -2,10 +2,12 @@ const SLOTS_MIN = 4;
 
 /**
  * A map for integer keys that are mostly sequential and short-lived, such as request ids and log
- * indexes. With such keys, a built-in `Map` keeps reallocating its hash table, and each discarded
- * table refers to its values and to the next table. Once one table reaches V8's old generation,
- * that chain keeps every value alive through minor garbage collections. Those collections took a
- * third of a busy client's time.
+ * indexes. It causes less garbage collection work than a built-in `Map`.
+ *
+ * With such keys, a `Map` keeps replacing its internal hash table. In V8, a discarded table still
+ * points to its values and to the table that replaced it. Once one table reaches the old
+ * generation, minor garbage collections cannot free any later table or its values. Those
+ * collections took a third of a busy client's time.
  */
 export class SequenceMap<Value extends object> {
   /** A ring buffer, indexed by the key's low bits. */

@@ -21,7 +21,7 @@ export interface KeyValue {
   readonly version: number;
 }
 
-/** A key with its current or a previous value. */
+/** A key with its value and metadata, as of the current revision or an earlier one. */
 export interface KeyRecord extends KeyValue {
   readonly key: Uint8Array;
   /** The lease that the key is attached to, or null. */

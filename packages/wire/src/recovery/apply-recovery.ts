@@ -19,15 +19,18 @@ import { surveyNodes, sendRecoverStep } from "./survey.ts";
 
 /**
  * Errors that are retried. They can occur while a node restarts, or when another process is running
- * the recovery and has got further. `hidden` means that a surviving node is connected to a member
- * that this process cannot reach.
+ * the same recovery and is further along.
+ * - `unreachable`: a surviving node does not reply.
+ * - `hidden`: this process cannot reach a member, but a surviving node is still connected to it.
+ * - `unfinished`: the new cluster is being bootstrapped, and cannot serve requests yet.
  */
 const TRANSIENT_CODES: readonly RecoveryErrorCode[] = ["unreachable", "hidden", "unfinished"];
 
 export interface RecoveryProgress {
   /**
-   * `sealing` takes the surviving nodes out of the old cluster. The next three steps make a backup
-   * of the best surviving log. `founding` bootstraps the new cluster from that backup.
+   * `sealing` takes the surviving nodes out of the old cluster. `copying`, `verifying` and `saving`
+   * make a backup from the survivor with the most up-to-date log. `founding` bootstraps the new
+   * cluster from that backup.
    */
   readonly step: "sealing" | "copying" | "verifying" | "saving" | "founding";
   /** From 0 to 1, or null if the end is not known. */
@@ -60,10 +63,10 @@ export interface RecoveryResult {
 }
 
 /**
- * Bootstraps a new cluster on the surviving nodes, from the best surviving log
- * (docs/internals/decisions/0032-recovery-is-a-restore.md). First it seals those nodes, which takes
- * them out of the old cluster. All state is on the nodes, so the call may be interrupted at any
- * point and repeated from any machine.
+ * Recovers from quorum loss (docs/internals/decisions/0032-recovery-is-a-restore.md). First it
+ * seals the surviving nodes, which takes them out of the old cluster. Then it bootstraps a new
+ * cluster on those nodes, from the most up-to-date of their logs. All state is on the nodes, so the
+ * call may be interrupted at any point and repeated from any machine.
  *
  * @throws RecoveryError, or the error of `save`.
  */
@@ -129,7 +132,11 @@ class Recovery {
     return { plan: assessment.plan, leader, copy: this.#backupSummary };
   }
 
-  /** Checked before every attempt: a lost member may have come back in the meantime. */
+  /**
+   * Checks that the operator's plan still matches the nodes' state. The error code `moved` means
+   * that it does not. This runs before every attempt, because a lost member may have come back in
+   * the meantime.
+   */
   #validatePlan(survey: Survey): Assessment {
     const { planId, lost } = this.#options;
     const assessment = assess(survey);

@@ -9,11 +9,13 @@ import { assess, isSealed, checkSameCluster } from "./recovery-plan.ts";
 import { surveyNodes, sendRecoverStep } from "./survey.ts";
 
 /**
- * How long to retry each of these errors, which can be transient just after a failure.
- * - `quorum`: the cluster seems to need no recovery, but its leader may be about to step down.
+ * A recovery builds a new cluster from the surviving nodes of a cluster that has lost its quorum.
+ * Just after the loss, planning a recovery can fail with transient errors. This table says how long
+ * to retry each error code.
+ * - `quorum`: the cluster still seems to have a quorum, but its leader may be about to step down.
  * - `unfinished`: a recovered cluster exists, but cannot serve yet.
- * - `hidden`: a member is unreachable from here, but a surviving node still reports a connection to
- * it. After a power loss, that lasts until the survivor notices the missing pings.
+ * - `hidden`: this client cannot reach a member, but a surviving node still reports a connection to
+ * that member. If the member has lost power, the survivor soon notices the missing pings.
  */
 const RETRY_MS_BY_CODE: Partial<Record<RecoveryErrorCode, number>> = {
   quorum: 2000,
@@ -26,8 +28,8 @@ export interface RecoveryTarget extends NodeCaller, Pick<InitOptions, "extraMs">
   /** The call fails after this long without progress. */
   readonly timeoutMs: number;
   /**
-   * Given a normal retry time, returns the time to use. A cluster with the `slow` setting needs
-   * longer: its messages are delayed on purpose, so its leader takes longer to step down.
+   * Adjusts how long a transient error is retried. A cluster with the `slow` setting needs longer:
+   * its messages are delayed on purpose, so its leader takes longer to step down.
    */
   readonly paced?: (usualMs: number) => number;
 }

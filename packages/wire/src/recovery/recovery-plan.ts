@@ -33,9 +33,11 @@ export interface Assessment {
 
 /**
  * Derives the recovery plan from what the nodes report, or returns an error if something prevents a
- * recovery. The plan is the same if an interrupted recovery is run again. That recovery may already
- * have taken some nodes out of the old cluster ("sealed" them), but those nodes still report their
- * earlier state.
+ * recovery.
+ *
+ * A recovery first seals each survivor, which takes the node out of the old cluster. A sealed node
+ * still reports the log that it had before. So running an interrupted recovery again produces the
+ * same plan.
  */
 export function assess(survey: Survey): Assessment | RecoveryError {
   const bootstrappingError = checkNotBootstrapping(survey.nodes);
@@ -85,8 +87,8 @@ export function isSealed({ phase }: ReachedNode): boolean {
 }
 
 /**
- * Returns an error if a survivor has already bootstrapped the recovered cluster. The others then
- * follow automatically, so no new plan is needed.
+ * Returns an error if a survivor has already bootstrapped the recovered cluster. The other
+ * survivors then join that cluster automatically, so no new plan is needed.
  */
 function checkNotBootstrapping(nodes: readonly ReachedNode[]): RecoveryError | null {
   const sealed = nodes.filter(isSealed);
@@ -105,9 +107,10 @@ function checkNotBootstrapping(nodes: readonly ReachedNode[]): RecoveryError | n
 
 /**
  * Filters `nodes` down to the current members. It drops nodes that were removed or never added, and
- * nodes whose data a restore or recovery has superseded. `log.origin` identifies the bootstrap,
- * restore or recovery that created a node's data, and `log.replaces` lists the origins that it
- * superseded.
+ * nodes of an old cluster that a restore or recovery has replaced.
+ *
+ * Each bootstrap, restore or recovery gives the cluster a new id, its origin (`log.origin`).
+ * `log.replaces` lists the origins of the clusters that were replaced.
  */
 function currentMembers(nodes: readonly ReachedNode[]): ReachedNode[] {
   const memberIds = new Set(nodes.flatMap(({ log }) => log.members.map(({ id }) => id)));
@@ -158,8 +161,9 @@ function checkQuorumLost(
 }
 
 /**
- * Returns an error if some nodes, but not all, run on a cloned or rolled-back disk. Such a log may
- * have diverged, so a recovery uses it only if no other data is left.
+ * Returns an error if some nodes, but not all, are known to run on a cloned or rolled-back disk
+ * (`isExcluded`). Such a node's log may have diverged, so a recovery uses it only if no other data
+ * is left.
  */
 function checkNoCopiedDisks(nodes: readonly ReachedNode[]): RecoveryError | null {
   const excluded = nodes.filter(({ isExcluded }) => isExcluded === true);

@@ -8,8 +8,9 @@ import type { RecoveryPlan, SurvivorState } from "../protocol/recovery.ts";
 import { RecoveryError } from "./recovery-error.ts";
 
 /**
- * A node that replied to a quorum recovery's query and has data. It either still runs as a member,
- * or has left its cluster for a recovery that is in progress.
+ * A node that has data and replied to `quorate recover`, which rebuilds a cluster that has lost its
+ * quorum. The node either still runs as a member, or has already left its cluster to take part in a
+ * recovery.
  */
 export interface ReachedNode extends SurvivorState {
   readonly clusterId: ClusterId;

@@ -9,12 +9,16 @@ import type { PlannedSurvivor } from "../protocol/recovery.ts";
 import { RecoveryError } from "./recovery-error.ts";
 import { describeTransientFailure } from "./survey.ts";
 
-/** Long enough for a chunk to cross a 1 Mbit/s link that also carries uploads. */
+/**
+ * Long enough to download one chunk over a 1 Mbit/s link, even while the recovery also uploads data
+ * over that link.
+ */
 const CHUNK_TIMEOUT_MS = 30_000;
 
 /**
- * Reads a surviving node's copy of its data during a recovery. The copy is a backup file that the
- * node builds from its whole log. Methods throw RecoveryError.
+ * Downloads the data of a surviving node while a cluster is recovered from a lost quorum. The node
+ * builds a backup file from its whole log. The protocol and the error messages call this file the
+ * node's "copy". Methods throw RecoveryError.
  */
 export class SurvivorBackup {
   readonly #caller: NodeCaller;
@@ -39,7 +43,7 @@ export class SurvivorBackup {
     }
   }
 
-  /** Returns 1 to `length` bytes. */
+  /** Reads from the file at `offset`. Returns at least one byte, and at most `length` bytes. */
   async read(offset: number, length: number = Infinity): Promise<Uint8Array> {
     const { data } = await this.#requestChunk(offset);
     if (data.length === 0) throw this.#unreachableError("its copy is gone");

@@ -103,6 +103,7 @@ class ChunkDecoder {
     return this.#decode(prefix, stream);
   }
 
+  /** `stream` is the option of `TextDecoder`: true if more bytes will follow. */
   #decode(bytes: Uint8Array, stream: boolean): string {
     try {
       const text = this.#decoder.decode(bytes, { stream });

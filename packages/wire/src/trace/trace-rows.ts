@@ -18,8 +18,8 @@ export type Cells = (Cell | undefined)[];
 export const END = undefined;
 
 /**
- * Kinds of rows that record the effects of the preceding input. A `dice` row holds a random number
- * that the core drew.
+ * The kinds of rows that record what the Raft core did in response to the preceding input. The kind
+ * `dice` records a random number that the core generated.
  */
 const EFFECT_ROW_KINDS: ReadonlySet<unknown> = new Set([
   "dice",
@@ -47,9 +47,10 @@ export function rowsOf(cells: Cells): Row[] {
 }
 
 /**
- * Reduces an entry's content to what the core can observe. A command becomes its length. A no-op
- * becomes `-1 - length`, which is negative and so cannot be mistaken for a command. A configuration
- * becomes base64. The core never reads a command, so a trace contains no keys or values.
+ * Encodes a log entry's content as one cell. A command is recorded as its length in bytes. A no-op
+ * is recorded as `-1 - length`, which is negative and so cannot be mistaken for a command. A
+ * configuration is recorded in full, as base64. The Raft core never reads a command's bytes, so a
+ * trace needs and contains no keys or values.
  */
 export function contentOf({ kind, data }: LogEntry): number | string {
   if (kind === "configuration") return Buffer.from(data).toString("base64");
@@ -58,18 +59,22 @@ export function contentOf({ kind, data }: LogEntry): number | string {
 
 let zeros = new Uint8Array(0);
 /**
- * Zero-filled placeholder arrays, cached by length. Short ones are shared, because each typed-array
- * view takes more memory than the log entry that holds it.
+ * Caches the short arrays that `blankBytes` returns, by length. Without the cache, each decoded log
+ * entry would need its own `Uint8Array` object, which takes more memory than the entry itself.
  */
 const placeholdersByLength = Array.from<Uint8Array | undefined>({ length: 4096 });
 
-/** A placeholder for bytes of which the trace has only the length. */
+/**
+ * Returns `length` zero bytes. A trace records only the length of a command or snapshot chunk, so
+ * these bytes replace the original data when the trace is read.
+ */
 export function blankBytes(length: number): Uint8Array {
   if (length > zeros.length) zeros = new Uint8Array(2 * length);
   if (length >= placeholdersByLength.length) return zeros.subarray(0, length);
   return (placeholdersByLength[length] ??= zeros.subarray(0, length));
 }
 
+/** Rebuilds a log entry from the cell that {@link contentOf} returned. */
 export function entryOf(index: number, term: number, content: number | string): LogEntry {
   if (typeof content === "string") {
     return { index, term, kind: "configuration", data: Buffer.from(content, "base64") };
@@ -111,7 +116,7 @@ export function writeMessage(cells: Cells, message: RaftMessage): void {
   }
 }
 
-/** The message that {@link writeMessage} wrote. */
+/** Decodes a message from the cells that {@link writeMessage} wrote. */
 export function messageOf([type, ...cells]: Row): RaftMessage {
   if (type === "AppendEntries") {
     const [term, leaderId, prevLogIndex, prevLogTerm, leaderCommit, round, ...rest] = cells;

@@ -22,12 +22,15 @@ const FATAL_AT_STARTUP: ReadonlySet<string> = new Set([
 
 /**
  * Archives the cluster continuously. Rejects with the reason of `signals.stop`, or with a fatal
- * error.
- * Each unbroken history of the cluster is archived separately, as a "lineage" of backups and log
- * segments. A lineage is named by the cluster's origin (a unique ID) and a fork number. A new one
- * starts in two cases:
- * - A restore or recovery has given the cluster a new origin.
- * - The cluster has lost entries that were already archived. The fork number then increases.
+ * error. `ports` holds the archiver's dependencies, such as the cluster to read and the storage to
+ * write.
+ *
+ * A lineage is a series of backups and log segments that covers one unbroken history of the
+ * cluster. A lineage's name consists of the cluster's unique id (`origin`) and a counter (`fork`).
+ * The archiver starts a new lineage in two cases:
+ * - A restore or recovery has given the cluster a new `origin`.
+ * - The cluster has lost entries that were already archived. `origin` stays the same, so `fork`
+ * increases.
  */
 export async function runArchiver(ports: ArchiverPorts, signals: StopSignals): Promise<never> {
   const signal = signals.stop;
@@ -77,6 +80,10 @@ function waitForOrigin(
   );
 }
 
+/**
+ * Throws if the cluster runs a user's custom state machine (an application), because a restore
+ * could not replay its commands.
+ */
 function rejectEmbeddedApplication({ clusterId, hasApplication }: ReadEntriesReply): void {
   if (!hasApplication) return;
   throw new CommandError("failed", `${clusterId} embeds an application, so it cannot be archived`, {

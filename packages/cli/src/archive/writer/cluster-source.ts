@@ -25,13 +25,15 @@ const SINGLE_NODE_TIMEOUT_MS = 1000;
  */
 const SLOW_LINK_EXTRA_MS = 30_000;
 const SMALL_REPLY_BYTES = 65_536;
+/** After a search for the leader has failed, how long to wait before the next search. */
 const LEADER_SEARCH_PAUSE_MS = 5000;
 
 /**
- * Reads log entries and full backups from a live cluster, for the archiver. A read may need a
- * second node: the node that replies may have compacted the entries away, or be unable to report
- * the time on the leader's clock. The second reply is used only if both have the same `origin`,
- * which is the cluster's unique id.
+ * Reads log entries and full backups from a live cluster, for the archiver.
+ *
+ * A read asks a second node if the first node has compacted the entries away, or cannot report the
+ * time on the leader's clock. The second reply is used only if both replies come from the same
+ * cluster, as shown by the cluster's unique id (`origin`).
  */
 export function clusterSource(client: QuorateClient, timeoutMs: number): ArchiveSource {
   let extraTimeoutMs = 0;

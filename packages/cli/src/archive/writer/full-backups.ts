@@ -11,7 +11,8 @@ import type { WriterClaim } from "./writer-claim.ts";
 
 /**
  * A new full backup is due when the log archived since the last backup is larger than both that
- * backup and this minimum. A restore replays this much in seconds.
+ * backup and this minimum. A smaller log is not worth a backup, because a restore replays it within
+ * seconds.
  */
 const LOG_PER_BACKUP_MIN_BYTES = 64 * 1024 * 1024;
 /**
@@ -24,8 +25,12 @@ const BACKUP_DUE_POLL_MS = 100;
 const SUSPECTED_LOSS_POLL_MS = 500;
 
 /**
- * Decides when to take a full backup of one lineage, and takes it. A lineage is one unbroken
- * history of a cluster's data: each restore or recovery starts a new lineage.
+ * Decides when the archiver takes a full backup, and takes it. An archive holds full backups and
+ * log segments as objects (files). A restore loads a full backup, and replays the segments after
+ * it.
+ *
+ * Each instance covers one lineage, which is an unbroken history of a cluster's data. Every restore
+ * or recovery starts a new lineage.
  */
 export class FullBackups {
   readonly #ports: ArchiverPorts;
@@ -41,10 +46,10 @@ export class FullBackups {
   #logSinceBackup: LineageListing["logSinceBackup"];
   #lastSegmentIndex: LogIndex;
   /**
-   * The value of `progress.suspectedLosses` when the archive was last checked. That counter rises
-   * whenever archived objects may have been lost, for example after a failed storage request. If it
-   * has risen, a new check is due. Null until the first check, which also verifies the backup left
-   * by the previous archiver.
+   * The archiver increments `progress.suspectedLosses` whenever archived objects may have been
+   * lost, for example after a failed storage request. This field holds the count at the last check
+   * of the archive, so a higher count means that a new check is due. Null until the first check,
+   * which also verifies the backup left by the previous archiver.
    */
   #suspectedLossesAtLastCheck: number | null = null;
 
@@ -143,6 +148,11 @@ export class FullBackups {
     Object.assign(progress, { upToDateAtMs, revision });
   }
 
+  /**
+   * Takes a full backup whenever one is due, until `signal` aborts. `claim` is this archiver's
+   * exclusive right to write to the archive. `firstReply` is the cluster's first ReadEntries reply,
+   * which identifies the lineage.
+   */
   async run(
     dependencies: { logReader: LogReader; claim: WriterClaim; firstReply: ReadEntriesReply },
     signal: AbortSignal,

@@ -32,9 +32,9 @@ export interface LineageListing {
 }
 
 /**
- * Lists the full backups and the recent log segments. Segments are stored in folders called groups,
- * and only the groups that may contain segments after the newest backup are listed. `verify` is
- * called for those segments, and a segment that fails it counts as a gap.
+ * Lists the full backups and the recent log segments. Segments are stored in subfolders called
+ * groups. Only the groups that may contain segments newer than the newest backup are listed.
+ * `verify` is called for those segments. If it returns false, the segment counts as missing.
  */
 export async function listLineage(
   target: ArchiveTarget,
@@ -44,9 +44,10 @@ export async function listLineage(
   const fullBackups = await listFulls(target, folder);
   const newestBackupIndex = fullBackups.at(-1)?.index ?? Infinity;
   const groups = await listGroups(target, folder);
-  // A group is named after the log index at which it starts. List one more group before the group
-  // that covers the newest backup, because groups can overlap. That happens when an archiver is
-  // replaced, but still creates a group within the index range that its successor is writing.
+  // A group is named after its first log index. Find the group that contains the newest backup's
+  // index, and start one group earlier, because groups can overlap. An overlap arises when a new
+  // archiver has taken over, but the old archiver still creates a group for entries that the new
+  // one is also writing.
   const firstGroupPosition = Math.max(
     0,
     groups.findLastIndex((group) => group <= newestBackupIndex) - 1,
@@ -96,8 +97,8 @@ export async function isIntact(
 }
 
 /**
- * Reads the header of a segment, or of the head object that records where the archive ends. Null if
- * the object is missing or damaged.
+ * Reads the header of a segment or of the "head" file. The head file has the format of a segment,
+ * and records where the archive ends. Null if the file is missing or damaged.
  */
 export async function readHeader(
   target: ArchiveTarget,
@@ -113,9 +114,11 @@ export async function readHeader(
 }
 
 /**
- * The highest fork number among the archive's folders for `origin`. An origin is an id that the
- * cluster gets anew with each restore or recovery. If the cluster's log diverges from the archive
- * without a new origin, archiving continues in a new folder with the next fork number.
+ * The highest fork number among the archive's folders for `origin`.
+ *
+ * An origin is the id of a lineage, so it changes with each restore or recovery. If the cluster's
+ * log diverges from the archive while the origin stays the same, archiving continues in a new
+ * folder. Such a folder is called a fork, and forks are numbered in order.
  */
 export async function lastForkNumber(
   target: ArchiveTarget,

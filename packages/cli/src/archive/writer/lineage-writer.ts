@@ -12,24 +12,29 @@ import { retry } from "./retry.ts";
 import { SegmentWriter } from "./segment-writer.ts";
 import { HEARTBEAT_MS, claimConflictError, WriterClaim, type WriterState } from "./writer-claim.ts";
 
+/** The longest time between two deletions of expired data from the archive. */
 const RETENTION_EVERY_MS = 600_000;
 
 /**
- * One continuous history of a cluster's data. A restore or a quorum recovery starts a new lineage,
- * which gets its own folder in the archive.
+ * One continuous history of a cluster's data. Restoring the cluster from a backup, or recovering it
+ * after quorum loss, starts a new lineage.
+ *
+ * The archiver continuously copies the cluster's data to an archive. Each lineage has its own
+ * folder there, which holds full backups and segments (files of log entries).
  */
 export interface Lineage {
   /**
-   * The first reply that the archiver got from this lineage. It identifies the lineage by two ids:
-   * the cluster id, and the origin id, which changes with each restore or recovery.
+   * The cluster's first reply to the archiver's requests for log entries of this lineage. Two ids
+   * in the reply identify the lineage: the cluster id, and the origin id, which changes with each
+   * restore or recovery.
    */
   readonly firstReply: ReadEntriesReply;
   readonly name: string;
 }
 
 /**
- * `stop` shuts down gracefully: the entries already read are still written. `abandon` cancels that
- * writing too.
+ * Two ways to stop the archiver. After `stop`, the archiver still writes the entries that it has
+ * already read. `abandon` cancels those writes too.
  */
 export interface StopSignals {
   readonly stop: AbortSignal;
@@ -60,8 +65,9 @@ export async function writeLineage(
     WriterClaim.acquire(ports, folder, reclaimSpace, signal),
   );
   try {
-    // The claim is this archiver's lock on the archive. Start renewing it right away. Otherwise a
-    // second archiver could take over while this one waits for the cluster.
+    // The claim is this archiver's lock on the archive, and expires unless it is renewed. Start
+    // renewing the claim right away. Otherwise a second archiver could take over while this one
+    // waits for the cluster.
     return await withBackgroundTasks(
       signal,
       [(ended) => keepRenewingClaim(ports, claim, ended)],
@@ -85,8 +91,8 @@ export async function writeLineage(
       },
     );
   } finally {
-    // Release the claim: `true` makes this last renewal mark it as released. If that fails, the
-    // next archiver merely waits for the claim to time out.
+    // `renew(true)` releases the claim. If the release fails, the next archiver just waits for the
+    // claim to expire.
     await claim.renew(true).catch(() => undefined);
   }
 }
@@ -106,8 +112,9 @@ async function archiveClaimedLineage(
     log("warning", "fell behind: the cluster has compacted changes that were not archived yet");
     fullBackups.recordGapThrough(index);
   });
-  // Restarting the archiver must not reset the reported lag. So compute the lag from `head`, the
-  // stored record of where the archive ends. Ignore that record if its time is in the future.
+  // The archiver reports how far the archive lags behind the cluster, and a restart must not reset
+  // that lag. So compute the lag from `head`, the stored record of where the archive ends. Ignore
+  // that record if its time is in the future.
   if (fullBackups.baseBackup !== null && head !== null && head.timeMs <= firstReply.timeMs) {
     progress.upToDateAtMs = clock.nowMs() - (firstReply.timeMs - head.timeMs);
     progress.revision = head.revision;
@@ -120,8 +127,8 @@ async function archiveClaimedLineage(
   const identity = { clusterId, history: name, replaces };
   const dependencies = { folder, identity, claim, logReader, fullBackups, firstReply, head };
   const runRetention = async (signal: AbortSignal): Promise<never> => {
-    // Verifying thousands of segments takes minutes, so it runs in the background. The archiver
-    // does not wait for it before it reports the archive as up to date.
+    // Verifying thousands of segments takes minutes, so the verification runs in the background.
+    // The archiver may report the archive as up to date before the verification ends.
     await retry(ports, { what: "verify the archive", signal, pauseMaxMs: 60_000 }, () =>
       fullBackups.recheck((segment) => isIntact(ports, segment, signal)),
     );
@@ -170,9 +177,9 @@ async function archiveClaimedLineage(
 }
 
 /**
- * Throws if another archiver has started a newer fork of this lineage. A fork is a new folder, in
- * which an archiver continues after it finds that the cluster's log has diverged from the archive.
- * Another archiver may find the divergence before this one does.
+ * When an archiver finds that the cluster's log has diverged from the archive, the archiver
+ * continues in a new folder, called a fork. Another archiver may notice the divergence first. This
+ * function throws if that has happened, that is, if a newer fork of this lineage exists.
  */
 async function requireNewestFork(
   ports: ArchiverPorts,

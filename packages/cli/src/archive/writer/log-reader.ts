@@ -27,6 +27,7 @@ export interface Batch {
   readonly position: LineagePosition;
   /** How far the replying node has applied its log. */
   readonly applied: LineagePosition;
+  /** The replying node's wall clock at the time of the reply. */
   readonly timeMs: number;
   /** A lower bound on the leader's current clock, or null if the reply gives none. */
   readonly leaderTimeMs: number | null;
@@ -57,7 +58,10 @@ export function isSameLineage(reply: ReadEntriesReply, firstReply: ReadEntriesRe
   );
 }
 
-/** Reads one lineage's log into a bounded queue. */
+/**
+ * Polls the cluster for new log entries, and keeps them in a bounded queue until they are written
+ * to the archive. Stops when the lineage changes (see {@link isSameLineage}).
+ */
 export class LogReader {
   /**
    * The batches not yet written, oldest first. An empty batch at the end is replaced when the next
@@ -73,9 +77,10 @@ export class LogReader {
   #followsGap: boolean;
   /**
    * Whether `#position.revision` is known to be the store's revision at `#position.index`. The node
-   * reports its latest revision, which can be ahead of that index in two cases:
-   * - Some entries are still unread.
-   * - The node is partway through applying a lease expiry, and already reports the new revisions.
+   * reports only its latest revision, which can be higher in two cases:
+   * - The node has applied entries that this reader has not read yet.
+   * - The node is partway through an entry that expires leases. Its revision has advanced, but its
+   * applied index has not.
    * The revision is therefore trusted only if reading has caught up and the last two replies agree
    * on it.
    */
@@ -161,6 +166,7 @@ export class LogReader {
 function batchTimes({ summary, timeMs }: ReadEntriesReply): Pick<Batch, "leaderTimeMs" | "stamps"> {
   const { isLeader = false, stamps = ANY_STAMPS } = summary ?? {};
   if (isLeader) return { stamps, leaderTimeMs: timeMs };
+  /** The range `ANY_STAMPS` is a placeholder for unknown timestamps. */
   const hasKnownTimestamps = stamps !== null && stamps.earliestMs > ANY_STAMPS.earliestMs;
   return { stamps, leaderTimeMs: hasKnownTimestamps ? stamps.latestMs : null };
 }

@@ -12,30 +12,36 @@ import type { ArchiverPorts } from "./archiver-ports.ts";
 import { type LineageListing, readHeader, listLineage } from "./lineage-listing.ts";
 import { isSameLineage } from "./log-reader.ts";
 
-/** Where an archiver continues an archive that earlier archivers have written. */
+/**
+ * Where to resume archiving. An archiver is a process that continuously copies the cluster's log
+ * and full backups to an archive. On startup, it continues where the previous archiver stopped.
+ */
 export interface Resumption {
   /** The reply to the last log read that {@link findResumption} sent to the cluster. */
   readonly reply: ReadEntriesReply;
   /**
-   * The archived backups and log segments of this lineage. A lineage is the cluster's history since
-   * it was last created, restored or recovered.
+   * The backups and log segments archived since the cluster was last created, restored or
+   * recovered. That part of a cluster's history is called a lineage.
    */
   readonly listing: LineageListing;
   /** The contents of the archive's `head` object, which records how far this lineage is archived. */
   readonly head: SegmentHeader | null;
   /**
-   * The position to continue from, or null if the cluster's log does not connect to anything in the
-   * archive. `followsGap` is true if the position is that of a full backup, so the entries just
-   * before it are not archived.
+   * The log position to continue from. Null if the archive has no usable position, for example
+   * because the cluster has already compacted the next entries. `followsGap` is true when
+   * continuing from a full backup: the log entries just before that backup are missing from the
+   * archive.
    */
   readonly resumeFrom: { readonly position: LineagePosition; readonly followsGap: boolean } | null;
 }
 
 /**
- * Finds where to continue archiving. It tries the end of the last log segment first, and then the
- * latest full backup if that is newer. `lastSeenPosition` is the last cluster position that the
- * previous archiver recorded. Returns `otherLineageReply` if the cluster was restored or recovered, or
- * its log has diverged from the archive.
+ * Finds where to continue archiving. Tries the end of the last log segment first, and then the
+ * latest full backup if that is newer. `lastSeenPosition` is the latest position in the cluster's
+ * log that the previous archiver recorded.
+ *
+ * Archiving cannot continue if the cluster was restored or recovered, or its log has diverged from
+ * the archive. The cluster's reply that revealed this is then returned as `otherLineageReply`.
  */
 export async function findResumption(
   { source, target, log }: ArchiverPorts,

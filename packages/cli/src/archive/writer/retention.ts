@@ -1,9 +1,14 @@
 /**
- * Deletes expired full backups and log segments from the archive. The archive has one folder per
- * lineage: a cluster's history from one restore or recovery to the next.
- * Expiry does not depend on the date. Each lineage has an age counter, `ageMs`, which advances with
- * a monotonic clock, and only while the archive is up to date with the cluster. So neither a wrong
- * wall clock nor an outage can make anything expire.
+ * Deletes expired full backups and log segments from the archive.
+ *
+ * The archive has one folder per lineage. A lineage is a cluster's history from one restore or
+ * recovery to the next. Besides backups and segments, the folder holds a `head` file, which records
+ * how far archiving has got, and claim files, which record the process that may write to the
+ * folder.
+ *
+ * Within a lineage, expiry does not depend on the date. Each lineage has an age counter, `ageMs`,
+ * which advances with a monotonic clock, and only while the archive is up to date with the cluster.
+ * So neither a wrong wall clock nor an outage can make the current lineage's data expire.
  */
 import type { LogIndex, OriginId } from "@quorate/wire";
 import {
@@ -20,9 +25,10 @@ import { readHeader } from "./lineage-listing.ts";
 import { claimName, listClaimGenerations, type WriterState } from "./writer-claim.ts";
 
 /**
- * The number of marks per retention period. A mark is a pair `[ageMs, index]`: at that age, the log
- * had been archived up to that index. Data expires one mark at a time, so it may be kept for up to
- * 1/50 of the period longer than required.
+ * To tell how old its data is, the archiver periodically records a pair `[ageMs, index]`, called a
+ * mark: at that age, the log had been archived up to that index. This constant is the number of
+ * marks per retention period. Data expires only when a mark does, so it may be kept for up to 1/50
+ * of the period longer than required.
  */
 const MARKS_PER_RETENTION = 50;
 
@@ -50,6 +56,7 @@ function lastExpiredMarkPosition({ ageMs, marks }: WriterState, retentionMs: num
 interface RetentionContext {
   readonly folder: string;
   readonly writerState: WriterState;
+  /** Resolves to whether the backup is intact. */
   readonly verify: (backup: ArchivePart) => Promise<boolean>;
 }
 
@@ -112,6 +119,11 @@ export async function deleteExpiredParts(
   }
 }
 
+/**
+ * Whether the lineage called `name` was superseded by the current one. A lineage's name has two
+ * parts. `origin` is the id that a cluster gets when it is created, restored or recovered. `fork`
+ * numbers successive lineages with the same origin.
+ */
 function isPredecessor(name: string, { history: lineage, replaces }: RetainedLineage): boolean {
   const [other, own] = [parseLineageName(name), parseLineageName(lineage)];
   return replaces.includes(other.origin) || (other.origin === own.origin && other.fork < own.fork);

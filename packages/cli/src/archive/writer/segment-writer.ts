@@ -18,15 +18,16 @@ import { retry } from "./retry.ts";
 import { HEARTBEAT_MS, type WriterClaim } from "./writer-claim.ts";
 
 /**
- * A segment is an archive file with a run of log entries. It is written `SEGMENT_EVERY_MS` after
- * the previous one, or sooner once `SEGMENT_TARGET_BYTES` are pending.
+ * The archiver continuously copies the Raft log into files called segments, each with consecutive
+ * entries. A segment is written `SEGMENT_EVERY_MS` after the previous one, or sooner once
+ * `SEGMENT_TARGET_BYTES` are pending.
  */
 const SEGMENT_EVERY_MS = 1000;
 const SEGMENT_TARGET_BYTES = 8 * 1024 * 1024;
 /**
- * Entries are deferrable if they do not affect the state that a restore produces. Writing them is
- * deferred, up to this time and this count. The limits are low enough that the nodes' logs still
- * have the entries if the archiver is killed.
+ * Some log entries do not affect the state that a restore produces. While only such entries are
+ * pending, the next segment is deferred, up to this time and this number of entries. The limits are
+ * low, so that an archiver that was killed can still fetch the entries from the nodes' logs.
  */
 const DEFER_MAX_MS = 180_000;
 const DEFERRED_ENTRIES_MAX = 2000;
@@ -35,18 +36,18 @@ const CHECK_EVERY_MS = 50;
 export interface SegmentWriterContext {
   readonly folder: string;
   readonly identity: Pick<SegmentHeader, "clusterId" | "history" | "replaces">;
-  /** The claim that makes this archiver the folder's only writer. It is renewed before writes. */
+  /** The lock that makes this archiver the folder's only writer. The lock is renewed before writes. */
   readonly claim: WriterClaim;
   readonly logReader: LogReader;
   readonly fullBackups: FullBackups;
   /**
-   * The head that the previous archiver wrote. The head is a small file that records where the
-   * archive ends.
+   * The contents of the head file, as the previous archiver left it. The head file records where
+   * the archived log ends.
    */
   readonly head: SegmentHeader | null;
   /**
-   * The last log index in the segments written by earlier archivers, including segments that were
-   * lost; 0 if there are none.
+   * The highest log index that earlier archivers wrote, even if that segment file has since been
+   * lost. 0 if they wrote no segment.
    */
   readonly lastArchivedIndex: LogIndex;
 }
@@ -70,9 +71,12 @@ export class SegmentWriter {
   #lastSegmentAtMs = -Infinity;
   #lastHeadWrite = { atMs: -Infinity, isRestorable: false };
   #previousIndex: LogIndex;
-  /** Where the pending batches begin. */
+  /** The log position at the end of the last batch that was written. */
   #writtenPosition: LineagePosition | null = null;
-  /** The cluster's time when the log reader last reached the end of the log. */
+  /**
+   * The time at which the log reader last reached the end of the log. `isLeaderTime` is true if the
+   * leader reported this time, and false if the time comes from the log.
+   */
   #caughtUpClusterTime: { readonly timeMs: number; readonly isLeaderTime: boolean };
   #lastCaughtUpAtMs: number | null = null;
 
@@ -144,9 +148,9 @@ export class SegmentWriter {
       );
     }
     this.#writtenPosition = last.position;
-    // The head must name a position that can be restored. A gap is a run of entries that were never
-    // archived. After a gap, the head moves only once a new segment is written, or a full backup
-    // exists at exactly this index.
+    // The head file must point to a position that can be restored. If the archiver missed some
+    // entries (`followsGap`), update the head file only if a new segment was written, or a full
+    // backup exists at exactly this index.
     const isPositionRestorable =
       !first.followsGap || fullBackups.verifiedBaseBackup?.index === header.index;
     if (
@@ -157,7 +161,10 @@ export class SegmentWriter {
     }
   }
 
-  /** Writes the head file. Each batch must already be archived, or be deferrable. */
+  /**
+   * Writes the head file. Each of `batches` must already be archived, or hold only entries that do
+   * not affect a restore.
+   */
   async #writeHead(batches: readonly Batch[], signal: AbortSignal): Promise<void> {
     const {
       fullBackups: { verifiedBaseBackup },
@@ -235,12 +242,13 @@ export class SegmentWriter {
     const { progress, retentionMs } = this.#ports;
     assert(caughtUpAtMs !== null, "the batch does not reach the end of the log");
     const elapsedMs = caughtUpAtMs - (this.#lastCaughtUpAtMs ?? caughtUpAtMs);
-    // Only time during which the archive is up to date counts towards a backup's retention period.
-    // A long interval between two catch-ups means an outage, so cap the interval.
+    // Backups expire by age, and they age only while the archive is up to date. If the log reader
+    // took long to reach the end of the log again, the archive was behind during that time. So cap
+    // the time that is counted.
     const upToDateMs = Math.min(elapsedMs, 2 * HEARTBEAT_MS);
-    // `recordAge` starts the retention period only for backups strictly below `index`. An idle
-    // cluster stays at the index of its last full backup, so that backup would never age. In that
-    // case, pass `baseIndex + 1` to include it.
+    // `recordAge` lets a backup age only if the backup's log index is below `index`. In an idle
+    // cluster the log stays at the last full backup's index, so that backup would never age. In
+    // that case, pass the next index.
     const index = baseIndex === position.index ? baseIndex + 1 : position.index;
     recordAge(this.#context.claim.writerState, retentionMs, upToDateMs, index);
     this.#lastCaughtUpAtMs = caughtUpAtMs;

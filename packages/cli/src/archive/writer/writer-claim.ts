@@ -1,10 +1,12 @@
 /**
- * A claim is an advisory lock on one archive folder. A cluster gets a new folder after each restore
- * or recovery.
+ * An archiver is a process that continuously copies a cluster's log entries and backups to an
+ * archive folder. A cluster gets a new folder after each restore or recovery. A claim is an
+ * archiver's advisory lock on one folder.
  *
- * To take the claim, an archiver creates the object `writer/N` in the folder, where N is the next
- * generation number. The highest generation holds the claim, and its archiver rewrites the object
- * as a heartbeat.
+ * To take the claim, an archiver creates the file or S3 object `writer/N` in the folder. N is the
+ * generation: one more than the highest existing number. The archiver with the highest generation
+ * holds the claim, and rewrites its object regularly as a heartbeat.
+ *
  * The claim only avoids duplicate work. An archiver that has lost the claim without noticing is
  * harmless: it adds only committed entries and backups, and deletes only expired data.
  */
@@ -104,7 +106,8 @@ export class WriterClaim {
     const rereadOldClaim = oldClaim === null ? null : await getIfExists(target, oldClaimName);
     if (rereadOldClaim !== null) Object.assign(claim.writerState, parseWriterState(rereadOldClaim));
     await claim.renew();
-    // Ignore failed deletions: old claims are harmless, and the target may forbid deleting.
+    // Ignore failed deletions: old claims are harmless, and the archive's storage may forbid
+    // deleting.
     for (const generation of olderGenerations) {
       await target.delete(claimName(folder, generation)).catch(() => undefined);
     }
@@ -217,7 +220,7 @@ export async function listClaimGenerations(
 
 /**
  * Parses a stored claim, or returns null if it is damaged. A damaged claim loses its `WriterState`,
- * so the retention time restarts at 0. That only delays the deletion of expired data.
+ * so `ageMs` restarts at 0. That only delays the deletion of expired data.
  */
 function parseClaim(bytes: Uint8Array | null): ClaimRecord | null {
   try {

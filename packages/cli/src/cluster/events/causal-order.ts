@@ -14,9 +14,12 @@ export interface EventOrigin extends CausalLinks {
   readonly clusterId: string | null;
 }
 
-/** An event to be ordered. */
+/** One occurrence of an event, to be put in order with the others. */
 export interface Occurrence {
-  /** An estimate: the time of arrival, or the node's own clock. */
+  /**
+   * The estimated time of the event: either when its report arrived, or the time on the reporting
+   * node's clock.
+   */
   readonly atMs: number;
   /** Null if it has no known causes or effects. */
   readonly origin: EventOrigin | null;
@@ -24,8 +27,8 @@ export interface Occurrence {
 
 /**
  * Some events can happen several times in one term. Such an event counts as the likely cause of
- * another only if the two were reported within this time of each other. The time is long enough for
- * one reconnect.
+ * another event only if the two were reported at most this far apart. This allows for a report that
+ * is delayed while the CLI reconnects to a node.
  */
 const LIKELY_CAUSE_WINDOW_MS = 300;
 

@@ -1,12 +1,15 @@
 /*
- * What caused an event, read from Raft's own logical clocks: terms and log indexes. An event
- * establishes facts, such as "n3 is a candidate in term 8", which events on other nodes refer to.
+ * Works out which events caused which across nodes, from the terms and log indexes in the events.
+ * Events are linked through "facts". A fact is a string such as "candidate n3 8", which says that
+ * n3 is a candidate in term 8. The start of n3's election establishes that fact, and a vote for n3
+ * requires it. So the start of the election is a cause of the vote.
  */
 import type { NodeEvent, NodeId } from "@quorate/wire";
 import { decodeEventName } from "@quorate/wire";
 
-/** How an event is connected to events on other nodes. Facts are opaque keys. */
+/** How an event is connected to events on other nodes. Facts are only compared, never parsed. */
 export interface CausalLinks {
+  /** Facts that this event makes true. */
   readonly establishes?: readonly string[];
   /**
    * Facts without which this event cannot happen. For each fact, the first event that establishes
@@ -37,7 +40,8 @@ export const OBSERVED_FACTS = {
 
 /**
  * The causal links of an event on `node`. An event from an older release may lack a field of
- * `details`. The fact's key then contains "undefined", and links to no other event.
+ * `details`. A fact built from that field then contains the text "undefined", and links to no other
+ * event.
  */
 export function causalLinks(node: NodeId, event: NodeEvent): CausalLinks {
   return electionLinks(node, event) ?? replicationLinks(node, event) ?? lifecycleLinks(node, event);

@@ -8,8 +8,8 @@ import { isRedacted, leaderStatus, statusOf } from "./node-health.ts";
  * behind the cluster's (Raft §5.4.2).
  */
 export function hasCommittedInItsTerm(status: NodeStatus): boolean {
-  // A user without the monitor role cannot see the log's terms. Assume true, or callers would wait
-  // forever.
+  // Nodes hide the terms of their log entries from a user without the `monitor` role. Return true
+  // for such a user, because callers that wait for this condition would otherwise wait forever.
   if (isRedacted(status)) return true;
   const { currentTerm, commitIndex, lastLogIndex, logTail } = status;
   const lastTermRun = logTail.at(-1);
@@ -25,8 +25,9 @@ function isFollowing(node: NodeReport, leader: NodeReport): boolean {
 }
 
 /**
- * Whether the nodes in `ids` reply, and all replying members follow the leader. If the cluster has
- * no quorum, no leader is required.
+ * Whether the nodes in `ids` are back in the cluster. Those nodes must reply to status requests, no
+ * link may be broken, and every replying member must follow the leader. If the cluster has no
+ * quorum to elect a leader, the replies alone are enough.
  */
 export function haveRejoined(
   { nodes, leader, health, brokenLinks }: ClusterReport,
@@ -65,8 +66,9 @@ export function haveCaughtUp(report: ClusterReport, ids: readonly NodeId[]): boo
 }
 
 /**
- * Tracks, across successive reports, whether nodes have caught up. Clients may keep writing, so the
- * target is fixed: the commit index when a leader was first seen.
+ * Tracks, across successive reports, whether nodes have caught up. The commit index keeps growing
+ * while clients write. The nodes therefore only have to reach a fixed target: the commit index in
+ * the first report with an established leader.
  */
 export class CatchUpTracker {
   #targetIndex: LogIndex | null = null;

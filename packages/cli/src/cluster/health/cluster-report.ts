@@ -35,6 +35,7 @@ const EMPTY_STATUS_FIELDS = {
 interface ClusterFacts {
   readonly leader: NodeStatus | null;
   readonly highestCommit: LogIndex;
+  /** The links between nodes that fault injection has cut, one entry for each direction. */
   readonly cuts: readonly LinkCut[];
   /** Nodes on a side of a partition that is too small to commit. */
   readonly minorityNodeIds: ReadonlySet<NodeId>;
@@ -165,8 +166,9 @@ export function reportCluster(
   const nodeReports = identifiedNodes.map((node) =>
     markIfDroppedByRecovery(reportNode(node, facts), leader),
   );
-  // If nodes of several clusters replied, an address is wrong. A member that appears lost or
-  // rejected may then be healthy, so advise neither recovery nor replacement.
+  // If nodes of several clusters replied, one of the queried addresses is wrong. A member may then
+  // be healthy even though it seems to be lost, or rejected by its peers. So do not advise the user
+  // to recover the cluster or to replace a member.
   const hasSeveralClusters = mixedClusterInfo.mixedClustersWarning !== undefined;
   const hasLostQuorum =
     !hasSeveralClusters && leader === null && isQuorumLost(voterSets, nodeReports);

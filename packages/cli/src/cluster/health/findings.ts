@@ -35,6 +35,7 @@ import { tolerableFailures, votingGroups } from "./safe-losses.ts";
 /** A cluster report before its health is assessed. */
 type UnassessedReport = Omit<ClusterReport, "health" | "reasons">;
 
+/** A problem that endangers the quorum, as `quorate why` prints it. */
 export interface Cause {
   /** A stable identifier for scripts. */
   readonly code: string;
@@ -55,9 +56,11 @@ interface Finding {
 }
 
 /**
- * The order in which causes are listed, by their code. `aimedFault` is an injected fault, and
- * `lateVolume` concerns a node whose data volume was not mounted in time. `quorumLost` is last
- * because its remedy is a recovery. It is better to bring the members back, which loses no data.
+ * The order in which causes are listed, lowest rank first. `aimedFault` means a fault injected into
+ * one node. `lateVolume` means that a node's data volume was not mounted in time.
+ *
+ * `quorumLost` is last because its remedy, `quorate recover`, can lose data. The operator should
+ * first try to bring the missing members back.
  */
 const CAUSE_RANKS = {
   mixedClusters: 0,
@@ -84,7 +87,10 @@ const CAUSE_RANKS = {
  */
 const CONNECT_GRACE_MS = 3000;
 
-/** Everything that keeps the cluster from being healthy: its faults, and then warnings. */
+/**
+ * Everything that keeps the cluster from being healthy: first the problems that make a restart
+ * unsafe, then the warnings.
+ */
 export function unhealthyReasons(report: UnassessedReport): string[] {
   const snapshotFailures = memberNodes(report).flatMap(snapshotFailure);
   return [
@@ -292,7 +298,8 @@ function describeMissingLeader(followedLeaders: readonly NodeReport[]): string {
 }
 
 /**
- * Nodes that reply but do not follow the leader. A cut link that causes this is listed separately.
+ * Reports nodes that reply but do not follow the leader. If an injected fault has cut their link to
+ * the leader, `cutLinks` reports that fault separately.
  */
 function notFollowing(nodes: readonly NodeReport[], { leader }: UnassessedReport): string[] {
   const unreported = nodes.filter(
@@ -405,9 +412,9 @@ function cutLinks(report: UnassessedReport): Finding[] {
 function degradedLinks(nodes: readonly NodeReport[]): Finding {
   const affectedNodes = nodes.filter((node) => {
     const { faults = [], aimedFaults = [] } = statusOf(node) ?? {};
-    // `faults` lists all fault rules on a node's links. `aimedFaults` lists the faults that were
-    // injected into this particular node, which `injectedFaults` reports. A link fault can be in
-    // both lists, so skip such a node here to avoid a duplicate.
+    // Skip a node that was itself the target of an injected link fault (listed in `aimedFaults`),
+    // because `injectedFaults` already reports that fault. The same fault can also appear in
+    // `faults`, which lists every rule that drops or delays messages on the node's links.
     return (
       faults.some(({ dropRate }) => dropRate < 1) &&
       !aimedFaults.some(({ kind }) => kind === "link")

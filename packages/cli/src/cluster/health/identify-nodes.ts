@@ -17,8 +17,9 @@ export interface IdentifiedNodes {
 }
 
 /**
- * Attributes each reply to the node that sent it. If a different node or cluster replies at an
- * address, the expected node counts as not having replied.
+ * Works out which node each observation belongs to. An observation is the result of querying one
+ * address. If a different node or cluster replies at an address, the expected node counts as not
+ * having replied.
  */
 export function identifyNodes(observations: readonly NodeObservation[]): IdentifiedNodes {
   const clusters = groupByCluster(observations);
@@ -61,8 +62,9 @@ export function identifyNodes(observations: readonly NodeObservation[]): Identif
 }
 
 /**
- * Clears the refusals that `node` reports from peers that have no data yet. Such a peer refuses all
- * connections from other nodes, so its refusal does not indicate a problem with `node`.
+ * A node's status says which peers have refused its connections. This function clears those
+ * refusals for peers that have no data yet. Such a peer refuses every node, so its refusal does not
+ * indicate a problem with `node`.
  */
 function withoutRefusalsBy(
   idsWithoutData: readonly NodeId[],
@@ -114,10 +116,10 @@ function markAsOtherCluster(
 }
 
 /**
- * Marks nodes as unreachable if a restore or recovery has replaced their data. Each restore gives
- * the cluster's data a new `origin` id, and the restored nodes list the earlier ids in `replaces`.
- * Nodes with a replaced id must not count, even if they are the majority and have a leader and a
- * higher term.
+ * Marks nodes as unreachable if they still run a cluster that a restore or recovery has replaced.
+ * Each restore or recovery gives the cluster a new id, its `origin`, and the new cluster's nodes
+ * list the earlier origins in `replaces`. Nodes with an earlier origin must be ignored, even if
+ * they are the majority and have a leader and a higher term.
  */
 function markReplacedNodes(nodes: readonly NodeObservation[]): NodeObservation[] {
   const statuses = nodes.flatMap((node) => statusOf(node) ?? []);
@@ -154,7 +156,10 @@ function observationRank(node: NodeObservation): number {
   return typeof status.exclusion === "string" ? 2 : 3;
 }
 
-/** A member that did not reply under its own id. Another node may be using its address. */
+/**
+ * Builds the observation for a member from which no reply came. Another node may have replied at
+ * the member's address.
+ */
 function missingMember(
   { id, address }: MemberStatus,
   nodes: readonly NodeObservation[],

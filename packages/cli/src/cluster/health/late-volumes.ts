@@ -1,6 +1,7 @@
 /*
- * Reports on hosts that started before their data volume was mounted. Such a host looks empty, and
- * may have rejoined as a new member by the time the volume with its old data appears.
+ * Detects a "late volume": a data volume that was mounted only after its node had started. The node
+ * saw an empty data directory, so it may have rejoined as a new member before the volume with its
+ * old data appeared.
  */
 import { type MemberStatus, nameOfMember, type NodeId } from "@quorate/wire";
 
@@ -36,9 +37,8 @@ export function withVolumeNote(
     const remedy = hasLeader
       ? "if it is the right one, stop the node, empty its data directory, and start it again"
       : `start the node on the disk that has the data of ${successor}, so that it votes again`;
-    // The note asks the operator to check the mount, because the old data can be in two places. It
-    // may be on the correct, mounted volume. Or the volume is not mounted, and the data is in the
-    // mount point's directory on the root disk.
+    // The note asks the operator to check the mount, because the old data can be in either of two
+    // places: on the correctly mounted volume, or on the root disk if the volume is not mounted.
     const note = `runs on old data of ${node.id}, which ${successor} replaced. Check which disk is mounted: ${remedy}`;
     return { ...node, note };
   }

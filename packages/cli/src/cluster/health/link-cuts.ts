@@ -26,7 +26,10 @@ export function cutsOneWay(senders: readonly NodeId[], receivers: readonly NodeI
   return senders.flatMap((from) => receivers.map((to) => ({ from, to })));
 }
 
-/** The fault rules with which node `id` cuts its ends of these links. */
+/**
+ * The fault rules that node `id` needs for `cuts`: it drops every message that it would send or
+ * receive on those links.
+ */
 export function linkFaultsForNode(id: NodeId, cuts: readonly LinkCut[]): LinkFault[] {
   const dropEverything = { dropRate: 1, delayMs: 0 } as const;
   return cuts.flatMap(({ from, to }): LinkFault[] => {
@@ -41,8 +44,9 @@ export interface CutOutcome extends NodeAddress {
 }
 
 /**
- * Makes `cuts` the only cut links, for `ttlMs`. The nodes at both ends of a link get the fault
- * rule, so the link stays cut even if one of them does not reply now or restarts later.
+ * Cuts the given links for `ttlMs`, replacing any earlier cuts. The nodes at both ends of a link
+ * get the fault rule, so the link stays cut even if one of them does not reply now or restarts
+ * later.
  */
 export function setCuts(
   client: QuorateClient,

@@ -1,6 +1,6 @@
 /*
- * Detects that the quorum depends on members that may be permanently lost, and adjusts the report's
- * advice for that case.
+ * Detects, for the cluster health report, that no quorum can form without members that may be
+ * permanently lost. Adjusts the report's advice to the operator in that case.
  */
 import type { NodeId, NodeStatus } from "@quorate/wire";
 
@@ -20,9 +20,11 @@ function isRecoverable(node: NodeReport): boolean {
 }
 
 /**
- * Whether the node is refused because it runs on the wrong data directory. `exclusion` is set if
- * the directory is a copy. Peers answer `wrongIncarnation` if they know this member by a different
- * directory.
+ * Whether the node's peers refuse its connections because it runs on the wrong data directory. The
+ * node's status shows this in one of two ways:
+ * - `exclusion` is set: the directory was detected to be a copy.
+ * - A peer answered `wrongIncarnation`: the peer has recorded a different data directory for this
+ * member.
  */
 function hasWrongData(node: NodeReport): boolean {
   const { exclusion = null, peers = [] } = statusOf(node) ?? {};
@@ -44,8 +46,9 @@ export function isQuorumLost(
 }
 
 /**
- * Removes the advice to replace the member from a node's note. That advice is useless if the quorum
- * is lost, and misleading if nodes of several clusters have replied (`hasMixedClusters`).
+ * The note that the report shows for a node may advise replacing that member. This function removes
+ * the advice. The advice is useless if the quorum is lost, and misleading if the nodes that replied
+ * belong to different clusters (`hasMixedClusters`).
  */
 export function withoutReplaceAdvice(node: NodeReport, hasMixedClusters: boolean): NodeReport {
   if (node.health === "lost data") return { ...node, note: "its data is gone" };
@@ -56,15 +59,20 @@ export function withoutReplaceAdvice(node: NodeReport, hasMixedClusters: boolean
   return mayAdviseReplace ? { ...node, note: withoutRemedy(node.note) } : node;
 }
 
-/** Strips the advice from a connection refusal, which a node's status formats as `message; remedy`. */
+/**
+ * A node's status describes a refused connection as `message; suggested fix`. Returns only the
+ * message.
+ */
 export function withoutRemedy(refusal: string): string {
   return refusal.split("; ", 1).join("");
 }
 
 /**
  * Marks a local node that `quorate recover` has dropped from the membership. The node is still in
- * the local cluster's node list, but can be neither started nor replaced, only removed. A non-empty
- * `leader.replaces` shows that a recovery or restore has replaced an earlier cluster.
+ * the local cluster's node list, but it cannot be started or replaced, only removed.
+ *
+ * `leader.replaces` lists the ids that the cluster had before each recovery or restore. If the list
+ * is empty, no recovery has happened.
  */
 export function markIfDroppedByRecovery(node: NodeReport, leader: NodeStatus | null): NodeReport {
   const isDown = node.localState === "down" && node.health !== "replaced";

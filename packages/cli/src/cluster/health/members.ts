@@ -11,7 +11,10 @@ import { describeCatchUp, leaderStatus, type NodeHealth, statusOf } from "./node
 import { describeProvisional } from "./late-volumes.ts";
 import type { ClusterReport } from "./report-types.ts";
 
-/** One member, according to the leader or else the node with the latest configuration. */
+/**
+ * One member, as reported by the leader. Without a leader, the node with the latest configuration
+ * reports it.
+ */
 export interface ReportedMember {
   readonly id: NodeId;
   readonly address: string;
@@ -25,8 +28,9 @@ export interface ReportedMember {
   /** Null if the member was not queried, or no node in the report has this id. */
   readonly health: NodeHealth | null;
   /**
-   * The member's replication status, as seen by the node that supplied the member list
-   * (`reportedBy`). Null for that node itself, or if that node is not the leader.
+   * The member's connection and replication status, as seen by the node that supplied the member
+   * list (`reportedBy`). Null for that node itself. The replication fields are null unless that
+   * node is the leader.
    */
   readonly peer: PeerStatus | null;
   readonly note: string;
@@ -77,9 +81,15 @@ export function findMembers(report: ClusterReport): ReportedMembers | null {
 /** A new member's progress towards becoming a voter, according to the leader. */
 export type PromotionProgress =
   | { readonly kind: "voter" }
-  /** It is catching up. Example of `progress`: `catch-up round 2: 1200 of 3400 entries`. */
+  /**
+   * The member is catching up, and will then be promoted automatically. Example of `progress`:
+   * `catch-up round 2: 1200 of 3400 entries`.
+   */
   | { readonly kind: "staging"; readonly progress: string }
-  /** It was too slow or silent to be promoted, so it replicates the log without a vote. */
+  /**
+   * The promotion was canceled, because the member was too slow or did not reply. The member
+   * replicates the log, but does not vote.
+   */
   | { readonly kind: "learner" }
   | { readonly kind: "notMember" };
 

@@ -47,8 +47,8 @@ export interface NodeObservation {
    */
   readonly startProgress?: StartProgress | null;
   /**
-   * Present if the node replies, but has no data. It is then not a member, so `answer` has no
-   * status.
+   * Present if the node replies, but has no data and is waiting to create or join a cluster. Such a
+   * node is not a member, so `answer` has no status.
    */
   readonly waiting?: WaitingStatus;
   /**
@@ -64,12 +64,14 @@ export interface NodeObservation {
 /**
  * A node's health. The values that are not self-explanatory:
  * - `starting`: its process is running, but still loading its data.
- * - `waiting`: it has no data, and waits for `quorate init` or to be admitted.
+ * - `waiting`: it has no data, and waits for `quorate init` or to be added to a cluster.
+ * - `silent`: a connection to it may be open, but no reply arrives.
  * - `minority`: it is on the minority side of a partition, or it is a leader that does not hear
  * from a majority.
  * - `stale leader`: it acts as leader, but a leader of a higher term exists.
  * - `retired`: it knows that it was removed from the cluster.
- * - `refused`: its peers reject it, because its data directory is not the one they knew.
+ * - `refused`: its peers reject it, because its data directory is not the one they have on record
+ * for it. This is unrelated to the `refused` kind of {@link NodeAnswer}.
  * - `lost data`: it has run before and its data is gone, so it cannot rejoin under its id.
  * - `lost files`: its files were deleted or replaced while it was running.
  * - `replaced`: its data is from before a restore or recovery of the cluster.
@@ -134,7 +136,10 @@ export function relayEndpoint({ answer }: NodeObservation): string | null {
   return answer.kind === "answered" ? (answer.via ?? null) : null;
 }
 
-/** Whether the node reports an injected fault on its links, on its disk, or on selected messages. */
+/**
+ * Whether the node reports an injected fault. The status field `aimedFaults` lists the faults
+ * injected into the node's links, its disk, or selected messages.
+ */
 export function hasInjectedFaults(node: NodeObservation): boolean {
   return (statusOf(node)?.aimedFaults ?? []).length > 0;
 }
@@ -174,8 +179,8 @@ export function healthOf(node: NodeObservation, leader: NodeStatus | null): Node
 }
 
 /**
- * Whether a leader has lost contact with the majority. In a cluster with the `slow` setting, such a
- * leader does not step down, but reports a null `leaderId`.
+ * Whether a leader has lost contact with the majority. With `--slow`, which runs Raft slowly enough
+ * for a person to follow, such a leader does not step down. It reports a null `leaderId` instead.
  */
 export function isCutOffLeader(status: NodeStatus): boolean {
   return status.role === "leader" && status.leaderId === null && !isRedacted(status);
@@ -200,7 +205,10 @@ function healthWithoutReply({
   return answer.kind === "silent" ? "silent" : "unreachable";
 }
 
-/** The NOTE column: details about the node, and the command that fixes its problem. */
+/**
+ * The text for the NOTE column of `quorate status`: details about the node, and the command that
+ * fixes its problem.
+ */
 export function nodeNote(
   node: NodeObservation,
   health: NodeHealth,

@@ -25,10 +25,13 @@ export interface NodeReport extends NodeObservation {
   /** Last index of its latest snapshot; 0 if it has none. */
   readonly snapshotIndex: LogIndex | null;
   readonly leaderId: NodeId | null;
-  /** Its member role according to the leader; null if it is not a member, or there is no leader. */
+  /**
+   * The node's role in the membership, such as voter or learner, according to the leader. Null if
+   * the node is not a member, or there is no leader.
+   */
   readonly memberRole: MemberRole | null;
   readonly note: string;
-  /** Nodes to which its link is cut, in either direction. */
+  /** The peers whose link with this node was cut by fault injection, in either direction. */
   readonly peersWithCutLink: readonly NodeId[];
   /**
    * A copy of {@link ClusterReport.isQuorumLost}, because the advice that is printed for this node

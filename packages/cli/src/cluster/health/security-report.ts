@@ -20,7 +20,7 @@ export interface SecurityWarning {
 export interface SecurityReport {
   readonly mode: SecurityStatus["mode"];
   readonly isAuthEnabled: boolean;
-  /** Whether the status is redacted: the nodes hide most of it from this user. */
+  /** Whether the nodes hide most of their status from this user. */
   readonly isReduced: boolean;
   readonly warnings: readonly SecurityWarning[];
 }
@@ -56,6 +56,7 @@ export function reportSecurity({ nodes }: ClusterReport, nowMs: number): Securit
   };
 }
 
+/** Warns if other machines can use a node without TLS or without authentication. */
 function exposureWarnings(nodes: readonly NodeSecurity[]): SecurityWarning[] {
   const exposed = nodes.filter(({ listensBeyondLoopback }) => listensBeyondLoopback);
   const plaintextNodes = exposed.filter(({ mode }) => mode !== "required");
@@ -83,13 +84,13 @@ function expiryWarnings(
   return [{ code: "certificateExpiry", text, remedy }];
 }
 
-/** `SUBJECT expires on 2027-01-31 12:00 UTC`. */
+/** Describes an expiry, such as "the certificate of n1 expires on 2027-01-31 12:00 UTC". */
 export function describeExpiry(subject: string, expiresAtMs: number, nowMs: number): string {
   const time = new Date(expiresAtMs).toISOString().slice(0, 16).replace("T", " ");
   return `${subject} ${expiresAtMs > nowMs ? "expires" : "expired"} on ${time} UTC`;
 }
 
-/** `TLS required, authentication on`. */
+/** Describes the security settings, such as "TLS required, authentication on". */
 export function describeSecurity({ mode, isAuthEnabled }: SecurityReport): string {
   if (mode === "plaintext") return "plaintext, no authentication";
   if (mode === "optional") return "TLS optional, no authentication";

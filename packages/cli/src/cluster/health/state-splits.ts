@@ -72,8 +72,9 @@ function divergencesFromAlarms(leader: NodeReport, members: readonly NodeReport[
 }
 
 /**
- * A grouping key: nodes that share it must have equal state hashes. It consists of the release, the
- * applied index and the hash version. Null if this node's hash cannot be compared with any other.
+ * A grouping key: nodes that share it must have equal state hashes. It consists of the software
+ * version, the applied index and the version of the hash algorithm. Null if this node's hash cannot
+ * be compared with any other.
  */
 function comparisonKey(node: NodeReport): string | null {
   const status = statusOf(node);

@@ -1,6 +1,7 @@
 /*
  * An endpoint that is not in the member list may be a load balancer, which picks a node for each
- * connection.
+ * connection. To reach a particular node through a balancer, the client reconnects until the
+ * balancer picks that node.
  */
 import type { NodeId, NodeStatus } from "@quorate/wire";
 import { type QuorateClient, RequestError } from "@quorate/client/lib";
@@ -78,9 +79,10 @@ export function describeRelayFailure(relay: NodeStatus, member: NodeId | null): 
 }
 
 /**
- * Adjusts the observations of a client that can reach the members only through a balancer. The
- * client's failure to connect to a member directly says nothing about that member. So each such
- * error is replaced by what the node behind the balancer knows about the member.
+ * Corrects the results of the status requests (`nodes`) when the client can reach the members only
+ * through a balancer. A failed direct connection then says nothing about a member's health. Each
+ * such error is replaced by a description based on the status of the node that replied through the
+ * balancer.
  */
 export function replaceDirectConnectionErrors(
   nodes: readonly NodeObservation[],
@@ -99,8 +101,9 @@ export function replaceDirectConnectionErrors(
 }
 
 /**
- * Whether connecting to the node failed. False if the node was reached, but authentication failed
- * or the node has no data.
+ * Whether connecting to the node failed. Two other cases are also recorded as `unreachable`, but
+ * return false because the node did reply: authentication failed, or the node has no data and is
+ * `waiting` to create or join a cluster.
  */
 export function hasNoConnection({ answer, waiting }: NodeObservation): boolean {
   if (answer.kind !== "unreachable") return answer.kind === "refused";
@@ -152,8 +155,8 @@ export const CONNECT_DIRECTLY_HINT =
   "give --endpoints the nodes' own addresses, from a machine that can reach them";
 
 /**
- * For each node that was observed through a load balancer, reconnects until the balancer picks that
- * node again. This keeps a request for one node from reaching another.
+ * For each node whose status was fetched through a load balancer, reconnects until the balancer
+ * picks that node again. This keeps a request for one node from reaching another.
  * @throws CommandError if a balancer keeps picking other nodes.
  */
 export async function reconnectToObservedNodes(

@@ -74,7 +74,10 @@ export class ClusterMonitor {
       : reportCluster(replaceDirectConnectionErrors([...known, ...discovered]));
   }
 
-  /** Whether a node replies at this address itself, and not only through another node. */
+  /**
+   * Whether the node at `address` replies over a direct connection. False if its status was only
+   * relayed by another node.
+   */
   repliesDirectly(address: string): boolean {
     const answer = this.#answers.get(address);
     return answer?.kind === "answered" && answer.via === undefined;
@@ -131,8 +134,8 @@ export class ClusterMonitor {
   }
 
   /**
-   * Like {@link until}, but keeps waiting while the nodes that are behind make progress. If `result`
-   * is null, `state` gives the reason.
+   * Like {@link until}, but keeps waiting as long as lagging nodes are catching up. If the wait
+   * gives up, `result` is null and `state` gives the reason.
    */
   async untilOrStalled<T>(
     check: (report: ClusterReport) => T | null,
@@ -175,8 +178,8 @@ export class ClusterMonitor {
 
   #record(address: string, answer: NodeAnswer): void {
     this.#answers.set(address, answer);
-    // A polled or forwarded status may list members that the subscriber has not discovered, so
-    // subscribe to them too.
+    // The subscriber may not know every member in a status that was polled, or relayed by another
+    // node. Subscribe to those members too.
     const members = answer.kind === "answered" ? answer.status.members : [];
     for (const member of members) this.#subscriber.follow(member.address, member.id);
     this.#pendingNotification ??= setImmediate(() => {

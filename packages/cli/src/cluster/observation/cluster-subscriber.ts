@@ -5,7 +5,10 @@ import { followNode, type FollowOptions, type MemberHandlers } from "./follow-me
 
 /** A message from a node's status stream. These are also stored in the dashboard's recordings. */
 export type NodeUpdate =
-  /** `via`: the endpoint that fetched the status, because the node is not directly reachable. */
+  /**
+   * The node's full status. If the node is not directly reachable, `via` is the endpoint through
+   * which the status was fetched.
+   */
   | { readonly kind: "state"; readonly status: NodeStatus; readonly via?: string }
   | { readonly kind: "delta"; readonly changed: Partial<NodeStatus> }
   /**
@@ -13,10 +16,13 @@ export type NodeUpdate =
    * node's current process.
    */
   | { readonly kind: "events"; readonly events: readonly NodeEvent[]; readonly arePast: boolean }
+  /** A heartbeat, which shows that the stream is still alive. */
   | { readonly kind: "tick" }
+  /** The subscriber has missed some of the node's events. `lost` is how many. */
   | { readonly kind: "gap"; readonly lost: number };
 
 interface SubscriberOptions extends Pick<FollowOptions, "client" | "endpoints"> {
+  /** The maximum number of status updates per second that each node should send. */
   readonly stateRateMaxHz: number;
   /**
    * How many past events to request on connecting. If absent, none are requested, and events missed
@@ -40,6 +46,7 @@ interface SubscriberOptions extends Pick<FollowOptions, "client" | "endpoints"> 
 
 interface Stream {
   readonly address: string;
+  /** The id of the member that is expected at this address, or null if it is unknown. */
   readonly member: NodeId | null;
   disconnectCount: number;
   subscription?: Pick<Subscription, "cancel">;
@@ -47,15 +54,19 @@ interface Stream {
   /** The node that last replied at this address. */
   nodeId?: NodeId;
   members?: NodeStatus["members"];
-  /** Where to resume after a reconnect: the node's process, and the last event received from it. */
+  /**
+   * Where to resume after a reconnect. `bootId` identifies the node's process, and `sequence` is
+   * the number of the last event received from that process.
+   */
   resumePosition?: { readonly bootId: string; sequence: number };
   /** Whether the next batch of events will be past events, from before the connection was made. */
   isBacklogNext?: boolean;
 }
 
 /**
- * Keeps one subscription per node, including every member that any stream lists. A lost stream
- * reconnects, and resumes after the last event received from the same process.
+ * Subscribes to the status and events of every node in a cluster. When a node's status lists a new
+ * member, that member is subscribed to as well. A stream that disconnects is reopened. Unless the
+ * node has restarted, the stream resumes after the last event received.
  */
 export class ClusterSubscriber {
   readonly #options: SubscriberOptions;
@@ -70,7 +81,10 @@ export class ClusterSubscriber {
     return [...this.#streams.keys()];
   }
 
-  /** Follows `address`, unless it is already followed. */
+  /**
+   * Subscribes to the node at `address`, unless a subscription exists. `member` is the id of the
+   * node expected there, if known.
+   */
   follow(address: string, member: NodeId | null): void {
     if (this.#isStopped) return;
     this.#options.onFollow?.(address, member);

@@ -43,8 +43,8 @@ export async function fetchForwardedStatus(
 
 export interface MemberHandlers extends SubscriptionHandlers {
   /**
-   * Receives the status that another node has fetched from the member, while the member is not
-   * directly reachable. The subscription reports no states or events during that time.
+   * Called while the member is not directly reachable, with a status that another node has fetched
+   * from the member. The subscription delivers no other status updates or events during that time.
    */
   onForwardedState(forwarded: ForwardedStatus): void;
 }
@@ -65,9 +65,10 @@ export interface FollowOptions {
 type StreamError = Parameters<SubscriptionHandlers["onDisconnect"]>[0];
 
 /**
- * Subscribes to a member. While its address is unreachable from here, as behind a load balancer,
- * its status is polled through the user's endpoints. `onDisconnect` means that both routes have
- * failed.
+ * Subscribes to a member's status. The member's address may be unreachable from this machine, for
+ * example when the cluster is behind a load balancer. The nodes at `endpoints` are then polled, and
+ * fetch the status from the member. `onDisconnect` means that neither the subscription nor polling
+ * works.
  */
 export function followNode(
   options: FollowOptions,
@@ -179,9 +180,10 @@ class MemberSubscription {
   }
 
   /**
-   * Checks that the node at the member's address is really that member, by comparing it with the
-   * status fetched through the user's endpoints. From this machine, the address may lead to an
-   * unrelated cluster with the same node names.
+   * Checks that the node at the member's address is really that member. From this machine, the
+   * address may lead to an unrelated cluster with the same node names. So this method also fetches
+   * the member's status through the user's endpoints, and compares `incarnation`, the unique id of
+   * a node's data directory.
    */
   async #verifyMemberIdentity({ incarnation }: NodeStatus): Promise<void> {
     const { client, endpoints, member: id, address } = this.#options;

@@ -113,9 +113,10 @@ export function observeNode(
     received.kind === "answered" && localProcess !== null
       ? checkReplyingProcess(id, localProcess, received.status)
       : received;
-  // A local node that refuses connections may be starting without having reported any progress yet,
-  // so infer its progress from its process. This is not needed for a node that accepts connections
-  // but does not reply, because that node has already opened its port.
+  // If a local node refuses connections, it may have only just started, and not have written its
+  // progress file yet. So infer its startup progress from the state of its process. A node that
+  // accepts connections but does not reply is past that stage, because it has already opened its
+  // port.
   const isRefusing = answer.kind === "refused" && localProcess !== null;
   return {
     id,
@@ -137,8 +138,9 @@ function whyDown(
 }
 
 /**
- * The observation of a node that replied but has no data; null for any other node. It is marked
- * unreachable, so that it does not count as a member that is up.
+ * If the node replied that it has no data and is waiting to become a member, returns its
+ * observation. Otherwise returns null. Such a node is marked unreachable, so that it does not count
+ * as a running member.
  */
 function observeEmptyNode(address: string, received: NodeAnswer): NodeObservation | null {
   if (received.kind !== "answered") return null;

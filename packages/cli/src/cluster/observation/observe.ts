@@ -40,7 +40,10 @@ export interface KnownNode {
   readonly localProcess: LocalNodeReport | null;
 }
 
-/** The nodes of a target that are known without querying any. */
+/**
+ * The nodes that are known before any request is sent: the nodes of the local cluster, or else the
+ * endpoints that the user gave.
+ */
 export function knownNodes(target: Target): KnownNode[] {
   if (target.cluster !== null) {
     return target.cluster.nodes().map((localProcess) => ({
@@ -157,9 +160,9 @@ function mayAllBeSlow(nodes: readonly NodeObservation[]): boolean {
 }
 
 /**
- * Replaces unreliable direct observations with statuses that the user's endpoints relay. If the
- * cluster is behind a load balancer, a member's own address may be unreachable from here, or may
- * belong to an unrelated cluster.
+ * Asks the user's endpoints to relay the status of members that could not be reliably queried at
+ * their own addresses. If the cluster is behind a load balancer, a member's own address may be
+ * unreachable from here, or may lead to an unrelated cluster.
  */
 async function addRelayedStatuses(
   directObservations: readonly NodeObservation[],

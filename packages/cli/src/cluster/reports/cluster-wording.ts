@@ -56,7 +56,7 @@ export function describeFaultTolerance(report: ClusterReport): string {
   return `${voterCounts}; ${failureTolerance} more losses are safe`;
 }
 
-/** A summary of the cluster's health, with a sign that conveys it without colour. */
+/** A summary of the cluster's health. `sign` is a status icon, which is readable without colour. */
 export function describeHealth(report: ClusterReport): { sign: "✓" | "!" | "✗"; text: string } {
   const details = [describeFaultTolerance(report), ...report.reasons]
     .map((text) => `${text}.`)
@@ -81,8 +81,8 @@ export function describeHealth(report: ClusterReport): { sign: "✓" | "!" | "�
 }
 
 /**
- * Whether the cluster is waiting for `quorate init`: all nodes that reply are empty, and none of
- * them knows of an existing cluster.
+ * Whether the cluster is waiting for `quorate init`: none of the nodes that reply has any data, or
+ * knows of an existing cluster.
  */
 export function isUninitialized({ health, nodes }: ClusterReport): boolean {
   return (

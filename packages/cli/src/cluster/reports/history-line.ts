@@ -6,7 +6,10 @@ import { formatDuration } from "../../shell/durations.ts";
 import type { ClusterReport } from "../health/report-types.ts";
 import { memberStatuses } from "./upgrade-lines.ts";
 
-/** How far back the store keeps the old values of its keys. */
+/**
+ * How far back the store's history reaches. The history is the old values that the store keeps for
+ * its keys.
+ */
 interface HistoryExtent {
   readonly oldestRevision: number;
   readonly oldestRevisionAtMs: number | null;
@@ -23,7 +26,10 @@ const SHORTENING_CAUSE_TEXTS: Readonly<Record<string, string>> = {
   memory: "a member's memory",
 };
 
-/** Null if no member reports its store's statistics, or nothing has been written. */
+/**
+ * Reads the extent of the history from the most up-to-date member. Returns null if that member does
+ * not report its store's statistics, or if nothing has been written.
+ */
 function historyExtent(report: ClusterReport): HistoryExtent | null {
   const statuses = memberStatuses(report).filter(({ revision }) => revision > 0);
   const newestStatus = statuses.toSorted((a, b) => b.lastApplied - a.lastApplied)[0];
@@ -40,8 +46,8 @@ function historyExtent(report: ClusterReport): HistoryExtent | null {
 }
 
 /**
- * The status line about the history. A history shortened by a size limit gets a warning, but does
- * not affect the cluster's health.
+ * Formats the history's line in the cluster status. The line is marked as a warning if a size limit
+ * has shortened the history. The warning does not make the cluster count as unhealthy.
  */
 export function historyLines(report: ClusterReport, paint: Painter, nowMs: number): string[] {
   const extent = historyExtent(report);

@@ -33,8 +33,8 @@ function describeState(cluster: LocalCluster, node: LocalNodeReport, hints: Hint
   }
   if (node.isDataSuperseded === true) return "down (its data is from before a restore or recovery)";
   if (node.latestRun === null) return "never started";
-  // The reason may name the command that stopped the node. Print that command unchanged.
-  // `hints.rewrite`, used above, adapts only the commands that we suggest running next.
+  // The reason may quote the command that stopped the node. Do not pass the reason to
+  // `hints.rewrite`, which is only for commands that the user should run next.
   if (node.latestRun.lastExit !== null) return `down (${node.latestRun.lastExit.reason})`;
   return node.pidRecycled ? "down (its pid was reused)" : "down (exited unexpectedly)";
 }

@@ -60,6 +60,7 @@ export function securityLines(
   ];
 }
 
+/** The security report as it appears in JSON output. A warning's `try` field is a suggested command. */
 export function securityFields(security: SecurityReport | null, hints: Hints): JsonValue {
   if (security === null) return null;
   const warnings = security.warnings.map(({ code, text, remedy }) => ({

@@ -117,7 +117,8 @@ function nodeFields(node: NodeReport): JsonValue {
 }
 
 /**
- * Startup progress in JSON. Null if the node is listening, is down, or has reported no progress.
+ * A node's startup progress, for JSON output. Null if the node has finished starting, is down, or
+ * has reported no progress.
  */
 export function startProgressFields(starting: StartProgress | null): JsonValue {
   return starting === null ? null : { percent: starting.percent, doing: starting.doing };

@@ -7,8 +7,8 @@ import { statusOf } from "../health/node-health.ts";
 import type { ClusterReport } from "../health/report-types.ts";
 
 /**
- * The statuses of the members that have replied, except those that are still waiting for their
- * first data.
+ * The statuses of the members that replied. Leaves out nodes that have no data yet, and are waiting
+ * to bootstrap or join the cluster.
  */
 export function memberStatuses({ nodes, members }: ClusterReport): NodeStatus[] {
   return nodes
@@ -93,6 +93,7 @@ function supportsNewerFormatThanInUse(statuses: readonly NodeStatus[]): boolean 
   return highest("newestFormat") > highest("format");
 }
 
+/** The JSON output's fields about mixed versions and an unfinished upgrade. */
 export function upgradeFields(report: ClusterReport): Record<string, JsonValue> {
   const statuses = memberStatuses(report);
   return {

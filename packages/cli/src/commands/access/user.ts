@@ -73,8 +73,8 @@ async function setPassword(
 /**
  * Revokes a certificate. The cluster lets any serial number be revoked, because the certificate may
  * come from an external CA. A mistyped serial would therefore succeed without revoking anything. To
- * catch that, this command rejects a serial that the built-in CA cannot have issued to the user,
- * unless `--own-ca` is given.
+ * catch that, this command rejects a serial unless the built-in CA may have issued it to the user.
+ * The flag `--own-ca` says that an external CA issued the certificate, and skips the check.
  */
 async function revokeCertificate(
   context: CommandContext,
@@ -99,9 +99,9 @@ async function revokeCertificate(
 }
 
 /**
- * The output of `user get`. After a restore from a backup, it includes the "unrecorded period"
- * between the backup and the restore. The cluster has no record of the certificates issued in that
- * period, but still accepts them.
+ * The output of `user get`. Restoring a backup loses the records of the certificates issued between
+ * the backup and the restore, but the cluster still accepts those certificates. The output lists
+ * each such time span as an unrecorded period.
  */
 function userLines(user: UserInfo, { roles }: AccessInfo): string[] {
   const grantedRoles = roles.filter(({ name }) => user.roles.includes(name));
@@ -418,8 +418,9 @@ interface PasswordFlags {
 }
 
 /**
- * The hidden flags exist for etcdctl compatibility. They are not advertised, because a password on
- * a command line is visible to other processes.
+ * Adds the flags that say how to get the password. The two hidden flags exist for etcdctl
+ * compatibility. They are left out of the help, because a password on a command line is visible to
+ * other processes.
  */
 function addPasswordFlags(command: Command, noPasswordHelp: string): Command {
   return command

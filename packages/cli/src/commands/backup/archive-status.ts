@@ -16,8 +16,9 @@ import { CommandError } from "../../shell/errors.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
 
 /**
- * Prints `quorate snapshot status` for an archive. The report has a section for each lineage, which
- * is a cluster's history between restores or recoveries.
+ * Prints `quorate snapshot status` for an archive, which is a continuous backup. Each restore or
+ * recovery starts a new history of the cluster, called a lineage. For each lineage, the report
+ * lists the ranges of revisions that can be restored, and any gaps or damaged files.
  */
 export async function printArchiveStatus(context: CommandContext, location: string): Promise<void> {
   const { printer } = context;

@@ -44,6 +44,11 @@ AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN, AWS_REGION, AWS_ENDPOINT_URL and HTTPS
 archive is not encrypted. See docs/guides/backup.md.
 `;
 
+/**
+ * Runs `quorate archive`, which backs up the cluster continuously. Ctrl-C or SIGTERM triggers the
+ * `stop` signal, and the archiver then writes the changes that it has buffered. If that takes too
+ * long, the `abandon` signal cancels those writes.
+ */
 async function archive(
   context: CommandContext,
   targetLocation: string,
@@ -98,6 +103,11 @@ function log({ printer }: CommandContext, level: "info" | "warning", message: st
   else printer.error(`${time} warning: ${visibleText(message)}\n`);
 }
 
+/**
+ * Returns this process's identity, and a function that tells whether another archiver's process has
+ * exited. That can be known only on the same host and in the same PID namespace. The state
+ * `recycled` means that a new process has reused the PID.
+ */
 function processIdentityAndExitCheck(): Pick<ArchiverPorts, "process" | "hasExited"> {
   const { pid } = process;
   const startTime = observeProcess(pid)?.startTime ?? "";

@@ -105,7 +105,8 @@ export function addSnapshotCommand({ program, runAction }: CommandLine): void {
 
 /**
  * Checks a backup in a helper process, which uses the same loading code as a node.
- * @throws BackupError, or the error of `input`.
+ *
+ * @throws BackupError, or any error from reading `input`.
  */
 async function checkBackup(
   input: AsyncIterable<Uint8Array | string>,

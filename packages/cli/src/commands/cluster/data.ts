@@ -108,8 +108,8 @@ interface DirectoryReport {
 }
 
 /**
- * Why the directory could not be examined. The error message is `subject` followed by `verb`, which
- * holds the rest of the sentence.
+ * Why the directory could not be examined. The error message comes in two parts: `subject` is the
+ * start of the sentence, and `verb` is all the rest.
  */
 type Refusal = Readonly<Record<"code" | "subject" | "verb" | "remedy", string>>;
 
@@ -119,8 +119,9 @@ const EXIT_REASONS: Readonly<Record<string, ExitReason>> = {
 };
 
 /**
- * Examines a data directory in a child process. The child runs a helper program that includes the
- * node's storage code. `#lab` is that program's import alias in package.json.
+ * Examines a data directory in a child process. The child runs the CLI's helper program, which
+ * includes the node's storage code. The `imports` field of package.json maps `#lab` to that
+ * program.
  */
 async function examineDirectory(
   subcommand: Subcommand,
@@ -157,8 +158,8 @@ async function examineDirectory(
 }
 
 /**
- * Creates a temporary folder that only its owner can read, because the copied log contains values
- * and password hashes.
+ * Creates a temporary folder for a copy of the node's database. Only the owner can read the folder,
+ * because the database contains stored values and password hashes.
  */
 function createPrivateTempFolder(): string {
   try {

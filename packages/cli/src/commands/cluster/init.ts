@@ -19,7 +19,10 @@ import { CommandError } from "../../shell/errors.ts";
 import type { ExitReason } from "../../shell/exit-codes.ts";
 import { resolveTimeout } from "../../connection/connection-settings.ts";
 
-/** For each error code: the reason to exit with, followed by the remedies to suggest. */
+/**
+ * For each error code: an `ExitReason`, which determines the exit code, followed by the remedies to
+ * suggest.
+ */
 type AdviceByErrorCode = Readonly<Record<InitError["code"], readonly [ExitReason, ...string[]]>>;
 
 const DESCRIPTION =

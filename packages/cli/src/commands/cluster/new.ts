@@ -182,10 +182,10 @@ async function writeFiles(
   const conflicts = files.filter(
     (file) => mayReplace && file.blocksUpdateIfEdited && folder.conflictsWith(file),
   );
-  // The update is about to fail, and the user will then overwrite each conflicting file with its
-  // new version. Files marked `belongsToUser` are generated once, for the user to edit, and may
-  // copy their initial values from a conflicting file. So create any that are missing now, while
-  // those values still exist.
+  // A conflict makes the update fail, and the user then replaces each edited file with its
+  // FILE.new. Before that, create any missing files that are meant for the user's own settings
+  // (`belongsToUser`). Their initial values may come from the edited files, which are about to be
+  // replaced.
   if (conflicts.length > 0) {
     for (const file of files) if (file.belongsToUser === true) folder.write(file, false);
   }
@@ -333,9 +333,9 @@ async function writeDeployment(
     ...(platform.warnings?.() ?? []),
     ...editedFileWarnings(files),
   ];
-  // Print steps that restart the existing nodes, unless the update only changes the node list. Do
-  // not base this on which files changed: a second run of the same update changes no file, but must
-  // still print the restarts.
+  // The printed steps restart the existing nodes, unless the update only changes the node list.
+  // This decision ignores which files were rewritten: a second run of the same update rewrites no
+  // file, but must still print the restarts.
   const mustRestart =
     formatNodeList(folder.nodes) === formatNodeList(nodes) || addsEtcd(platform.deployment, folder);
   const next = nextSteps(platform, options.update ? folder.nodes : [], mustRestart);

@@ -49,13 +49,15 @@ interface RecoverFlags {
 const PLAN_AGAIN_HINT = "quorate recover   (prints the plan for the cluster as it is now)";
 
 /**
- * Converts a recovery error to a command error with remedies. `retryCommand` is the suggestion to
- * repeat the command that failed. `RecoveryErrorCode` explains all codes. The less obvious ones
- * are:
- * - `sealedQuorum`: there is no quorum only because an unfinished recovery took voters out of Raft.
- * - `hidden`: this host cannot reach a member that a survivor is still connected to.
- * - `moved`: the nodes' state no longer matches the plan.
- * - `reserved`: it is too late to cancel, because a survivor has promised to join the new cluster.
+ * Converts a recovery error to a command error with remedies. `retryCommand` is the hint that tells
+ * the user how to retry. `RecoveryErrorCode` explains all codes. The less obvious ones are:
+ * - `sealedQuorum`: the cluster lacks a quorum only because an unfinished recovery stopped Raft on
+ * some voters.
+ * - `hidden`: a member is unreachable from this host, but a surviving node is still connected to
+ * it.
+ * - `moved`: the nodes' state has changed since the plan was made.
+ * - `reserved`: it is too late to cancel, because a surviving node has promised to join the new
+ * cluster.
  */
 function toCommandError(error: RecoveryError, retryCommand: string): CommandError {
   const reasonAndRemediesByCode: Readonly<
@@ -105,8 +107,9 @@ function recoveryTarget(target: Target, timeout: Timeout): RecoveryTarget {
 }
 
 /**
- * The progress text for each step. "Sealing" means taking a surviving member out of Raft and
- * freezing its log. "Founding the new lineage" means bootstrapping the recovered cluster.
+ * The progress text for each step. The first step, `sealing`, stops Raft on each surviving node, so
+ * that the node's log cannot change. The last step, `founding`, bootstraps the new cluster. The
+ * command's output calls a cluster's history its "lineage".
  */
 const STEP_TEXTS: Readonly<Record<RecoveryProgress["step"], string>> = {
   sealing: "sealing the survivors",

@@ -87,9 +87,9 @@ async function waitFor(
       waitMs,
       null,
     );
-  // `options.timeoutMs` can change during the first wait, because the default timeout is raised if
-  // the nodes report slow mode (`up --slow`). So read the timeout again, and wait for the extra
-  // time.
+  // The default timeout is raised when the nodes report that they were started with `quorate up
+  // --slow`. That can happen during the first wait. So read `options.timeoutMs` again afterwards,
+  // and wait for the added time.
   const initialTimeoutMs = options.timeoutMs;
   const finalReport =
     (await waitUpTo(initialTimeoutMs)) ?? (await waitUpTo(options.timeoutMs - initialTimeoutMs));

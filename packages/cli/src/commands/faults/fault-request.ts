@@ -51,8 +51,8 @@ export async function injectFaults(
   injections: readonly FaultInjection[],
   ttlMs: number,
 ): Promise<void> {
-  // Every node must confirm its fault, so do not cap the request timeout: a busy node gets the full
-  // --timeout.
+  // `Infinity` lets each request use the whole --timeout. Every node must confirm its fault, and a
+  // busy node may be slow to reply.
   await using client = await createNodeClient(observed, Infinity);
   const inject = async ({ id, fault }: FaultInjection, durationMs: number): Promise<void> => {
     const [node] = reportsOf(observed, [{ id }]);

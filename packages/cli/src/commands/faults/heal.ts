@@ -55,14 +55,18 @@ function nodesToHeal({ nodes, report }: ObservedCluster): NodeAddress[] {
 
 async function clearFaults(client: QuorateClient, address: string): Promise<void> {
   await client.setFaults(address, [], 0);
-  // `setFaults` clears only partitions. Link, disk and gate faults are separate: the status lists
-  // them as `aimedFaults`, and `aim(null, 0)` clears them all. Quorate 0.1 does not support `aim`,
-  // so call it only if the node has such faults.
+  // `setFaults` has cleared only the partitions. The faults injected by `quorate link`, `quorate
+  // disk` and `quorate gate` (which intercepts messages) remain, and the status lists them as
+  // `aimedFaults`. The `aim` request injects such a fault, or clears them all if given null.
+  // Quorate 0.1 does not support that request, so send it only if there is something to clear.
   const { aimedFaults = [] } = await client.status(address);
   if (aimedFaults.length > 0) await client.inspect(address).aim(null, 0);
 }
 
-/** The cluster once the healed nodes have had time to reconnect and catch up. */
+/**
+ * Waits for the healed nodes to reconnect and catch up, or for a timeout. Returns the cluster's
+ * report at that point.
+ */
 async function reportAfterRejoin(
   { context, target, report }: ObservedCluster,
   healed: readonly NodeId[],

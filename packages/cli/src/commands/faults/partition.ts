@@ -43,10 +43,14 @@ Undo: quorate heal
 
 interface PartitionOptions {
   readonly oneWay: boolean;
+  /** The value of `--for`: how long the partition lasts, in milliseconds. */
   readonly for: number;
 }
 
-/** The sides that the arguments name. All other nodes form one more side. */
+/**
+ * Returns the node ids on each side of the partition. Each argument names one side, and all
+ * remaining nodes form one more side.
+ */
 function parseSides(args: readonly string[], observed: ObservedCluster): NodeId[][] {
   const groups = args.map((group) => group.split(",").filter((name) => name !== ""));
   const namedIds = resolveMembers(groups.flat(), observed);
@@ -110,7 +114,10 @@ async function cutLinks(
   });
 }
 
-/** Rolls back the cuts, and describes the result. This also heals any earlier partition. */
+/**
+ * Restores all links after a failed attempt to partition, which also heals any earlier partition.
+ * Returns a description of the result, for the error message.
+ */
 async function rollBackCuts(observed: ObservedCluster): Promise<string> {
   const outcomes = await sendCuts(observed, reachableMembers(observed), [], 0);
   const failedRollbacks = outcomes.filter(({ error }) => error !== null && !isRefusal(error.code));

@@ -41,7 +41,10 @@ With both outputs redirected, or without a terminal as input, it does neither.
 /** After deleting at least this many keys, the command prints how to undo it. */
 const UNDO_ADVICE_MIN_KEYS = 10;
 
-/** The key argument, and the range_end if there is one. */
+/**
+ * A range as given on the command line: the start key, and the end key (etcd's `range_end`) or
+ * null.
+ */
 type Bounds = readonly [Uint8Array, Uint8Array | null];
 
 interface DelFlags extends ConditionFlags, RangeFlags {

@@ -158,7 +158,10 @@ function isCompacted(error: unknown): boolean {
   return error.cause instanceof RequestError && error.cause.code === "compacted";
 }
 
-/** Writes the remaining keys and the final line. */
+/**
+ * One attempt at an export. It writes the keys from its start position onward, and then the line
+ * that marks the export as complete.
+ */
 class ExportRun {
   count: number;
   revision: number;

@@ -35,6 +35,7 @@ import { resolvePassword } from "../../input/password.ts";
 export interface ImportFlags extends InputFlags, SourceFlags {
   readonly ifAbsent: boolean;
   readonly dryRun: boolean;
+  /** Whether to import etcd's users and roles too. */
   readonly users: boolean;
 }
 
@@ -143,8 +144,9 @@ class EtcdImport {
   }
 
   /**
-   * Yields the keys to write, with the `--into` prefix added. Each key's lease is granted before
-   * the key is yielded.
+   * Yields the keys to write, with the `--into` prefix added. Before a key is yielded, its etcd
+   * lease is recreated in the destination cluster. With `--leased`, no leases are copied, and
+   * leased keys become permanent keys.
    */
   async *#grantLeasesAndYieldKeys(
     pages: EtcdPages,
@@ -204,7 +206,7 @@ class EtcdImport {
   }
 }
 
-/** @throws CommandError `usage` for flags that do not go with a running etcd. */
+/** Throws a usage error if a flag applies only to imports from files, or if the flags conflict. */
 function checkFlags({ format, flatten, fromLine, users, prefix, into }: ImportFlags): void {
   if (format !== undefined || flatten || fromLine > 1) {
     throw new CommandError("usage", "--format, --flatten and --from-line are for files");
@@ -216,7 +218,10 @@ function checkFlags({ format, flatten, fromLine, users, prefix, into }: ImportFl
   }
 }
 
-/** `urls` are client URLs of one cluster, separated by commas. */
+/**
+ * Imports keys from a running etcd cluster. `urls` lists that cluster's client URLs, separated by
+ * commas.
+ */
 export async function importFromEtcd(
   context: CommandContext,
   urls: string,
@@ -249,7 +254,10 @@ interface SourceFlags {
 
 const ETCD_PASSWORD_SOURCES = { flag: "--etcd-user", variable: "QUORATE_ETCD_PASSWORD" };
 
-/** @throws CommandError `usage`, before anything is contacted. */
+/**
+ * Builds the settings for connecting to etcd, but does not connect. Throws a usage error if a URL
+ * or flag is invalid.
+ */
 async function sourceSettings(
   context: CommandContext,
   commaSeparatedUrls: string,

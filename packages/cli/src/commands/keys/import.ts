@@ -90,8 +90,9 @@ class ImportRun {
     const { printer } = this.#context;
     const { format, isJsonLines } = this.#input;
     const text = `format: ${format} (${IMPORT_FORMATS[format]})`;
-    // When a `quorate export` file is imported, scripts expect the summary to be the only line of
-    // output. So print the detected format as a progress message instead.
+    // JSON Lines is the format that `quorate export` writes. Scripts that import such a file expect
+    // the summary to be the only line of output. So print the detected format as a progress
+    // message, not as an output line.
     if (isJsonLines && !this.#flags.dryRun) printer.progress(text);
     else printer.line(text);
   }

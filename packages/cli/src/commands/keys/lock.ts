@@ -82,8 +82,8 @@ export async function requireClusterReachable(
   try {
     await client.list(name, { keysOnly: true, signal });
   } catch (error) {
-    // Ignore a denied read: the lock or election needs different permissions, and reports its own
-    // error if they are missing.
+    // Ignore a denied read, which still proves that the cluster is reachable. Acquiring a lock or
+    // joining an election needs different permissions, and fails later if those are missing.
     if (!(error instanceof RequestError) || error.code !== "permissionDenied") throw error;
   }
 }
@@ -97,7 +97,12 @@ async function printLock({ printer }: CommandContext, { key, token }: Lock): Pro
   await recordPrinter.end();
 }
 
-/** Resolves when the user interrupts. @throws CommandError `failed` if the lease is lost first. */
+/**
+ * Waits while this process holds a lock or leads an election, and resolves when the user interrupts
+ * the command.
+ * @param subject - what is held, for the error message, such as `the lock "reports"`.
+ * @throws CommandError `failed` if the lock or the leadership is lost first.
+ */
 export async function holdUntilInterrupted(
   subject: string,
   lostSignal: AbortSignal,
@@ -116,8 +121,9 @@ function lostError(subject: string, lostSignal: AbortSignal): CommandError {
 }
 
 interface RunOptions {
-  /** Names the lock in the error when it is lost. */
+  /** How the error message refers to the lock if the lock is lost, such as `the lock "reports"`. */
   readonly lockDescription: string;
+  /** The time in ms between SIGTERM and SIGKILL if the lock is lost. */
   readonly grace: number;
   readonly interrupted: AbortSignal;
 }
@@ -146,6 +152,10 @@ async function runWithLock(
     void started.promise.then((child) => child.signal(signal));
   const relay = new SignalRelay(forward, { isDetached });
   try {
+    /**
+     * The child's descendants inherit this environment variable, so they can be found by it and
+     * terminated.
+     */
     const identifyingVariable = `QUORATE_LOCK_KEY=${key}`;
     const child = await ChildCommand.start(commandArgs, {
       environment,

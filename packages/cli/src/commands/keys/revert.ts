@@ -79,6 +79,7 @@ class RevertRun {
   readonly #abort = new AbortController();
   /** Null until the preview is confirmed. */
   #confirmedPreview: RevertPreview | null = null;
+  /** The keys that the preview skips. A `RevertStep` is the planned action for one key. */
   #skippedSteps: readonly RevertStep[] = [];
   #writtenCount = 0;
 
@@ -194,8 +195,8 @@ class RevertRun {
 
   /**
    * The revert command to suggest. It names a revision, because a relative time such as `10m ago`
-   * would mean another state later. It omits -y, so that the user confirms a new preview: the keys
-   * may have changed in the meantime.
+   * would refer to a different moment when the command is run. It omits -y, so that the user
+   * confirms a new preview: the keys may have changed in the meantime.
    */
   #revertCommand(revision: number): string {
     return this.#formatCommand("revert", `--to-rev ${revision} `);
@@ -250,7 +251,7 @@ function describeCounts(summary: RevertSummary, tense: "planned" | "done"): stri
   return `create${suffix} ${keys}, change${suffix} ${changed} and delete${suffix} ${deleted}${skips}`;
 }
 
-/** Lists the first keys of each action. */
+/** For each action (create, change, delete, skip), lists up to `SHOWN_KEYS_MAX` affected keys. */
 function printPreview(printer: Printer, preview: RevertPreview): void {
   for (const action of ACTIONS) {
     printFirstSteps(printer, preview.steps(action), preview[COUNT_FIELD_BY_ACTION[action]]);

@@ -68,8 +68,8 @@ function describeStopped(stopped: readonly StoppedNode[]): string {
 }
 
 /**
- * Deletes a cluster that has no node data, only a damaged `cluster.json`. Messages call that file
- * the cluster's "description".
+ * Deletes a cluster that has no node data, only a damaged `cluster.json`. The text shown to the
+ * user calls that file the cluster's "description".
  */
 async function purgeClusterFile(
   context: CommandContext,
@@ -93,8 +93,8 @@ async function purgeClusterFile(
 }
 
 /**
- * Asks the user to confirm the deletion. The question says "the copy" if this folder is treated as
- * a copy of another cluster's folder.
+ * Asks the user to confirm the deletion. If the cluster's folder appears to have been copied from
+ * another cluster's folder, the question says "the copy" instead of "cluster".
  */
 async function confirmPurge(
   context: CommandContext,

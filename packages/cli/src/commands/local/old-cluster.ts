@@ -1,4 +1,8 @@
-/* What `up --fresh` does with the cluster that it replaces. */
+/*
+ * `quorate up --fresh` replaces an existing local cluster (the old cluster) with a new one.
+ * Normally the old cluster is deleted. If the new cluster is restored from a backup, the old one is
+ * set aside instead: its files are moved away, and are put back if the restore fails.
+ */
 import { planCluster, type RequestedSettings } from "../../local-cluster/create.ts";
 import { LocalCluster } from "../../local-cluster/local-cluster.ts";
 import { countInitializedNodes } from "../../local-cluster/folders/node-data.ts";
@@ -36,10 +40,8 @@ export async function confirmRemoval(
 }
 
 /**
- * Stops and deletes the old cluster. If the new cluster is restored from a backup, the old one is
- * only moved aside, so that it can be put back if the restore fails. Before touching the old
- * cluster, checks that the new one can be created, and throws if not. Returns the settings for the
- * new cluster.
+ * Stops the old cluster, and deletes it or sets it aside. First checks that the new cluster can be
+ * created, and throws if not. Returns the settings for the new cluster.
  */
 export async function deleteOrSetAsideOld(
   context: CommandContext,
@@ -59,6 +61,10 @@ export async function deleteOrSetAsideOld(
   if (old.keyPath !== null && settings.secure !== true) {
     printer.note(`"${name}" was secure. Without --secure, the new one has no TLS or users.`);
   }
+  /**
+   * The user's application module is checked by running it, which is not always safe while the old
+   * nodes are up. If any node is up, the check is repeated in full after they have stopped.
+   */
   const needsFullAppCheck = safeAppCheckDepth(old.nodes()) !== "run";
   await stopAllNodes(old, null, "quorate up --fresh");
   if (needsFullAppCheck) {
@@ -89,10 +95,12 @@ export async function deleteOrSetAsideOld(
 }
 
 /**
- * Deletes or puts back an old cluster that was moved aside for a restore.
+ * Deletes or puts back an old cluster that was set aside for a restore.
  * - If the restore has succeeded, the old cluster is deleted.
- * - If it is unfinished, but a node has already initialized the new cluster, both are kept.
+ * - If the restore is unfinished, but a node has already bootstrapped the new cluster, both are
+ * kept.
  * - Otherwise the new cluster is deleted, and the old one is put back.
+ *
  * Returns whether the old cluster was put back. The caller must hold the cluster's lock.
  */
 export async function deleteOrPutBackOldCluster(
@@ -112,7 +120,7 @@ export async function deleteOrPutBackOldCluster(
   // moving it aside was interrupted, and some of its nodes' logs are still in place.
   if (current !== null && current.file.clusterId !== old.file.clusterId) {
     if (countInitializedNodes(current.file) === 0) await stopAllNodes(current, null, "quorate up");
-    // Check again: a node may have initialized the new cluster while it was being stopped.
+    // Check again: a node may have bootstrapped the new cluster just before the node stopped.
     if (countInitializedNodes(current.file) > 0) return false;
     current.delete();
   }

@@ -20,9 +20,12 @@ Examples:
   quorate resume n2
 `;
 
+/** What differs between the `pause` and `resume` commands. */
 interface PauseAction {
   readonly signal: "SIGSTOP" | "SIGCONT";
+  /** The state that a node must be in for the signal to be sent. */
   readonly requiredState: LocalNodeState;
+  /** The verb that starts the success message. */
   readonly pastTense: string;
   readonly documentKind: string;
 }

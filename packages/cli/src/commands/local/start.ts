@@ -43,13 +43,18 @@ function describeRunningOrPaused(node: LocalNodeReport): string {
 }
 
 /**
- * Says whether a launched node is listening yet. `bootId` is null until the node's first handshake.
- * The command waits for that handshake, unless `--no-wait` is given.
+ * Says whether a launched node is listening yet. `bootId` identifies the node's process, and is
+ * null until the node first answers a connection from the CLI. The command waits for that answer,
+ * unless `--no-wait` is given.
  */
 function describeStartState({ bootId }: RunFile): string {
   return bootId === null ? "is loading its data, and will listen" : "is listening";
 }
 
+/**
+ * Prints a line for each node. `adopted` means that the node was already running, but no `run.json`
+ * file recorded its process.
+ */
 function printLaunched(
   context: CommandContext,
   cluster: LocalCluster,
@@ -94,9 +99,9 @@ async function waitForCatchUp(
   ids: readonly NodeId[],
   signal: AbortSignal,
 ): Promise<ClusterReport | null> {
-  // Without a running majority nobody can catch up, so there is nothing to wait for. A node that
-  // was just started counts as running even if it has already exited, so that `reportCatchUp` is
-  // reached and explains the exit.
+  // Without a running majority no node can catch up, so there is nothing to wait for. A node that
+  // was just started counts as running even if it has already exited, so that `reportCatchUp` still
+  // runs and explains the exit.
   const running = cluster
     .nodes()
     .filter(({ id, state }) => state === "running" || ids.includes(id));

@@ -33,6 +33,7 @@ Examples:
 `;
 
 interface StopOptions {
+  /** How many milliseconds a node may take to stop before it is killed. Null selects the default. */
   readonly grace: number | null;
 }
 

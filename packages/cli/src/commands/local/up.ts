@@ -118,7 +118,8 @@ interface Startup {
 
 /**
  * Checks the state machine module that the nodes will run: the one from `--app`, or else the one
- * saved with the existing cluster.
+ * saved with the existing cluster. If the module is the same as before and no node needs starting,
+ * only the module's syntax and imports are checked (the "link" check).
  */
 async function checkAppModule(
   { app: requestedApp }: RequestedSettings,

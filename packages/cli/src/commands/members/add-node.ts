@@ -131,8 +131,8 @@ async function waitForPromotion(
       lastProgress = promotion.progress;
       return null;
     }
-    // Until the node has been seen catching up (`staging`), a report that does not list it may
-    // simply be out of date.
+    // A report may be older than the request that added the node. So accept a result other than
+    // `voter` only after an earlier report has shown the node catching up (`staging`).
     return promotion.kind === "voter" || wasSeenCatchingUp ? promotion : null;
   };
   const stallMs = totalMs === null ? scaleIfSlow(STALL_TIMEOUT_MS) : Infinity;
@@ -252,8 +252,8 @@ function checkNewId(cluster: LocalCluster, id: NodeId): void {
 }
 
 /**
- * The first free port above `highestNodePort` whose derived ports, for HTTP and etcd's API, are
- * free too.
+ * Finds the first free port above `highestNodePort`. A node's HTTP and etcd ports are computed from
+ * this port, so they must be free too.
  */
 async function findNodePort(file: ClusterFile, highestNodePort: number): Promise<number | null> {
   // A stopped node's ports are not in use, but stay reserved for it.
@@ -267,7 +267,8 @@ async function findNodePort(file: ClusterFile, highestNodePort: number): Promise
 }
 
 /**
- * Describes a new node, with an unused id and the first free port above those of the others.
+ * Chooses the settings of a new node: an unused id, and the first free port above the existing
+ * nodes' ports.
  *
  * @throws CommandError `localConflict` if the id was used before, or no port is free.
  */

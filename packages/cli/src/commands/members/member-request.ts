@@ -11,6 +11,7 @@ import { sendRequestTo } from "../../target/request.ts";
 export interface ChangeFlags {
   readonly dryRun: boolean;
   readonly force: boolean;
+  /** Make the change only if the current cluster configuration has this log index. */
   readonly ifConfig?: number;
 }
 
@@ -41,8 +42,9 @@ export async function requestChange(
 }
 
 /**
- * Adds advice to the error of a failed membership change. If the outcome is unknown, or the error
- * has no advice of its own, it suggests `quorate member list`, which shows what happened.
+ * Adds advice to the error of a failed membership change. Suggests `quorate member list` if the
+ * outcome is unknown, or if the error has no other suggestion. The member list shows whether the
+ * change happened.
  */
 function withMemberAdvice(error: CommandError): CommandError {
   const isOutcomeUnknown = error.code === "outcomeUnknown";
@@ -72,8 +74,8 @@ export function printChange(
   }
   const prefix = flags.dryRun ? printer.paint("dim", "would") : printer.paint("good", "✓");
   for (const step of result.steps) {
-    // A step that begins with "votes" reports the vote count and is not an action, so it gets no
-    // "would".
+    // A dry run prints "would" before each action. Lines such as "votes before: …" describe the
+    // quorum instead of an action, so they are printed without that prefix.
     printer.line(flags.dryRun && step.startsWith("votes") ? step : `${prefix} ${step}`);
   }
   if (flags.dryRun) printer.line("Nothing was changed (--dry-run).");

@@ -169,6 +169,11 @@ function withChangeFlags(command: Command): Command {
     );
 }
 
+/**
+ * Registers `quorate member` and its subcommands. The help for `promote` mentions a provisional
+ * voter: a voter that replaced another member automatically, and that no operator has confirmed
+ * yet.
+ */
 export function addMemberCommand({ program, runAction }: CommandLine): void {
   const member = program
     .command("member")

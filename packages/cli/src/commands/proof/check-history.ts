@@ -29,6 +29,10 @@ Exit code 0: linearizable. 8: a violation, shown with the smallest counterexampl
 
 interface CheckHistoryOptions {
   readonly budget: number;
+  /**
+   * Whether to ignore the Raft log positions in the history, which otherwise help to order the
+   * operations.
+   */
   readonly ignorePositions: boolean;
 }
 
@@ -109,6 +113,10 @@ async function checkAndPrintVerdict(
   return exitCodeOf(EXIT_REASON_BY_VERDICT[verdict.kind]);
 }
 
+/**
+ * The command's outcome for each verdict. `unknown` means that the checker gave up. `void` means
+ * that the history is unusable, for example because it is empty.
+ */
 const EXIT_REASON_BY_VERDICT = {
   linearizable: "done",
   violation: "checkFailed",

@@ -68,20 +68,26 @@ interface VerifyFlags {
   readonly history?: string;
 }
 
-/** The most operations in one run, because the checker holds the whole history in memory. */
+/**
+ * The maximum number of operations in one run. The linearizability checker holds the history (the
+ * record of all operations) in memory.
+ */
 const OPERATIONS_MAX = 500_000;
 
 const DEFAULT_DURATION_MS = 60_000;
 /**
- * The run's length on a cluster in slow mode (`up --slow`): enough for each kind of fault, and the
- * election that follows it.
+ * The longest default duration of a run. A cluster in slow mode (`quorate up --slow`) needs this
+ * long for each kind of fault and the election that follows.
  */
 const SLOW_DURATION_MS = 180_000;
 const DEFAULT_MIN_OPS_PER_SECOND = 10;
 const STATUS_UPDATES_PER_SECOND = 10;
 /** Upper bound for a random seed, which should be short enough to retype. */
 const SEED_MAX = 999_999_999;
-/** The cluster counts as unhealthy if it has not caught up and makes no progress for this long. */
+/**
+ * Before a run, the command waits for all members to catch up with the leader. The command gives up
+ * if the members make no progress for this long.
+ */
 const STALL_TIMEOUT_MS = 10_000;
 const REQUEST_TIMEOUT_MS = 1_000;
 
@@ -123,8 +129,8 @@ interface TargetConnection {
 }
 
 /**
- * Checks the user's permissions first: a run whose writes are all denied would find nothing wrong,
- * and pass.
+ * Throws if the user lacks a permission that the run needs. Otherwise the cluster could deny every
+ * write, and the run would pass without testing anything.
  */
 async function requireAccess({ options }: CommandContext, target: Target): Promise<void> {
   await requireMonitorPermission(target, "verify");
@@ -139,7 +145,10 @@ async function requireAccess({ options }: CommandContext, target: Target): Promi
     });
 }
 
-/** Finds all members and waits until they have caught up, so that the run starts without faults. */
+/**
+ * Connects to all members, and waits until the cluster is healthy and every member has caught up
+ * with the leader.
+ */
 async function openTarget(
   context: CommandContext,
   selectedTarget: Target,
@@ -189,7 +198,10 @@ function cappedRatePerSecond(context: CommandContext, rate: number, durationMs: 
   return maxRate;
 }
 
-/** The folder for the history and, if the run fails, the nodes' logs. */
+/**
+ * Creates the folder for the files that help to debug a failed run: the history of operations and
+ * the nodes' logs.
+ */
 function createEvidenceFolder(context: CommandContext, { cluster }: Target): string {
   if (cluster === null) return mkdtempSync(join(tmpdir(), "quorate-verify-"));
   const stamp = new Date().toISOString().replace(/[:.]/gu, "-");

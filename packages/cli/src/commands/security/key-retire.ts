@@ -16,6 +16,11 @@ import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { sendRequestTo } from "../../target/request.ts";
 
+/**
+ * Implements `quorate key retire`, the last step of a key rotation. During a rotation, the cluster
+ * key file holds two certificate authorities (CAs): the new one (`signer`) and the old one
+ * (`previous`). This command removes the old CA from the file.
+ */
 export async function retireKey(
   context: CommandContext,
   keyPath: string | undefined,
@@ -52,8 +57,9 @@ export async function retireKey(
 }
 
 /**
- * @throws CommandError if retiring the old CA would lock out a member that lacks the new CA, or a
- * user who has only old certificates.
+ * Checks that the old CA can be removed, and returns the users who are affected.
+ * @throws CommandError if removing the old CA would lock out a member that lacks the new CA, or a
+ * user whose certificates were all issued by the old CA.
  */
 async function checkSafeToRetire(
   context: CommandContext,

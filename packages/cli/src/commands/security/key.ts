@@ -59,8 +59,8 @@ function clusterIdArgument(text: string): string {
 }
 
 /**
- * Creates the key file unless it exists, and returns whether it did. If two commands race, only one
- * writes the file.
+ * Creates the key file unless it exists. Returns true if the file was created. If two commands
+ * race, only one writes the file.
  */
 async function createIfAbsent(path: string, clusterId: string): Promise<boolean> {
   if (readKeyFile(path) !== null) return false;

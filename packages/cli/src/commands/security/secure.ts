@@ -68,8 +68,9 @@ async function secure(context: CommandContext, { dryRun, force }: SecureFlags): 
 }
 
 /**
- * Resolves the target, and requires TLS credentials. Connecting with them also proves that the
- * operator will not be locked out.
+ * Works out which cluster to connect to, and throws a usage error if the operator has no TLS
+ * credentials. Connecting with those credentials proves that requiring TLS will not lock the
+ * operator out.
  */
 function targetWithTls(context: CommandContext): Target {
   const target = resolveTarget(context);

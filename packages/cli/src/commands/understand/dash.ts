@@ -58,7 +58,7 @@ interface DashFlags {
 /** Recorded as the cause when the dashboard stops or kills a node. */
 const ACTION_SOURCE = "quorate dash";
 
-/** Converts a local node's report to the dashboard's model. */
+/** Converts the status of a node that runs on this machine to the form that the dashboard uses. */
 export function asLocalNode(node: LocalNodeReport): LocalNode {
   const { id, address, pid, latestRun, dataLost } = node;
   const state = node.state === "down" ? "stopped" : node.state;
@@ -78,7 +78,12 @@ export function asLocalNode(node: LocalNodeReport): LocalNode {
   return starting === null ? localNode : { ...localNode, starting };
 }
 
-/** Runs an action and turns its error into a refusal, so that the dashboard keeps running. */
+/**
+ * Runs an action that resolves with a node's process id. If the action throws a `CommandError`,
+ * returns a `refused` result instead, so that the dashboard keeps running.
+ * @param rewriteHint adapts the command that the error suggests, so that the user can paste it into
+ * a shell.
+ */
 async function tryAction(
   rewriteHint: (text: string) => string,
   action: () => Promise<number | null>,
@@ -135,9 +140,10 @@ function sendSignal(cluster: LocalCluster, id: NodeId, signal: "SIGSTOP" | "SIGC
 }
 
 /**
- * Creates the actions with which the dashboard's shortcuts control a local cluster's processes.
- * `list`, `start` and `restart` reload the cluster's metadata file first, because other commands
- * may have added or removed nodes, or replaced the whole cluster.
+ * Creates the functions that kill, start and pause the nodes of a local cluster. The dashboard
+ * calls them when the user presses a shortcut key. `list`, `start` and `restart` reload the
+ * cluster's metadata file first, because other commands may have added or removed nodes, or
+ * replaced the whole cluster.
  */
 export function createLocalActions(
   cluster: LocalCluster,
@@ -230,7 +236,8 @@ async function resolveDashOptions(
 async function dash(context: CommandContext, flags: DashFlags): Promise<number> {
   const options = await resolveDashOptions(context, flags);
   context.interrupts.removeHandlers();
-  // Ink takes a quarter of a second to load, so only this command loads it.
+  // Ink (the terminal UI library) takes a quarter of a second to load, so only this command loads
+  // it.
   const { runDash } = await import("../../dash/index.ts");
   for (;;) {
     const exitCodeOrTour = await runDash(options);

@@ -47,7 +47,8 @@ function nullOnRequestError<T>(request: Promise<T>): Promise<T | null> {
 }
 
 /**
- * Sends deletes whose condition is always false. Every node syncs them, but they change nothing.
+ * Triggers disk syncs to measure, by sending deletes whose condition is always false. Every node
+ * syncs these deletes to its log, but no key changes.
  */
 async function causeSyncs({ printer }: CommandContext, client: QuorateClient): Promise<void> {
   const signal = AbortSignal.timeout(MEASURE_MS);

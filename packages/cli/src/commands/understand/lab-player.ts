@@ -160,6 +160,7 @@ function storyFailure(story: Story, error: unknown): CommandError {
   });
 }
 
+/** Opens the live dashboard on the story's nodes, so that the user can experiment with them. */
 async function openLiveDash(
   context: CommandContext,
   { name }: Story,

@@ -157,8 +157,8 @@ async function handleRunCommand(
 }
 
 /**
- * Loads the full-screen player, or returns null if the terminal cannot show it. The import is lazy,
- * because the dashboard's code is slow to load.
+ * Loads the module that shows stories in the full-screen dashboard. Returns null if the terminal
+ * cannot show the dashboard. The import is lazy, because the dashboard's code is slow to load.
  */
 async function loadPlayer(
   context: CommandContext,

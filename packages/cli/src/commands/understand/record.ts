@@ -27,8 +27,9 @@ interface RecordFlags {
 }
 
 /**
- * How long to record when only a test is exported: just long enough to reach every node, since each
- * node's trace already covers the recent past.
+ * How long to record when the user asks only for a test (`--as-test` without an output file). Each
+ * node already keeps a trace: a record of its Raft core's recent inputs and outputs. So the
+ * recording need only last long enough to fetch every node's trace.
  */
 const TRACE_ONLY_DURATION_MS = 1000;
 
@@ -45,6 +46,10 @@ function tracePathOf(testPath: string): string {
   return `${testPath.replace(/(?:\.test)?\.m?[jt]s$/u, "")}.trace.gz`;
 }
 
+/**
+ * Writes a test file that replays the recording's traces through the Raft core. The traces are
+ * saved next to the test.
+ */
 async function exportTest(
   { printer }: CommandContext,
   recordingPath: string,

@@ -15,7 +15,11 @@ import { requireMonitorPermission } from "../../cluster/observation/require-moni
 import { Recorder } from "../../recording/recorder.ts";
 import { observeTarget } from "../../target/observed-cluster.ts";
 
-/** Records the cluster for `durationMs`, or until Ctrl-C if that is null. */
+/**
+ * Records the cluster's activity to the file `path` for `durationMs`, or until Ctrl-C if that is
+ * null. The recording includes each node's trace, a stream of its Raft events. In the result,
+ * `gaps` counts the places where part of a trace is missing.
+ */
 export async function recordTo(
   context: CommandContext,
   path: string,

@@ -63,6 +63,10 @@ async function writeReport(
   const recordingPath = flags.from ?? scratchPath;
   if (flags.from === undefined) await recordTo(context, recordingPath, flags.for);
   context.printer.progress("reading the recording");
+  /**
+   * Collects the recording's episodes. An episode is the sequence of steps of one election or one
+   * write.
+   */
   const recordedEpisodes = new RecordedEpisodes();
   const recording = readRecording(
     await openInput(context, recordingPath),
@@ -70,6 +74,7 @@ async function writeReport(
     recordedEpisodes,
   );
   const run = await summarize(recording, flags.at ?? []);
+  /** A write to draw as an example, or a string that explains why there is none. */
   const writeEpisode = await recordedEpisodes.find("write", Infinity);
   const episodes = [
     ...recordedEpisodes.elections,

@@ -45,8 +45,8 @@ async function collectEvidence(context: CommandContext): Promise<Evidence> {
 }
 
 /**
- * Prints a diagnosis. `problemExists`, which is also a JSON field, says whether the problem that
- * the user asked about exists.
+ * Prints a diagnosis. `problemExists` says whether the cluster has the problem that the user asked
+ * about. The JSON output calls that field `isSo`.
  */
 function printAnswer(
   { printer }: CommandContext,

@@ -90,6 +90,10 @@ export class Dashboard {
     return () => this.#listeners.delete(listener);
   }
 
+  /**
+   * Applies an update to the cluster state. If the cluster was deleted and created again, its
+   * `generation` changes, and the UI state that refers to the old cluster is reset.
+   */
   dispatch(input: DashInput): void {
     const atMs = this.#options.nowMs();
     const { generation } = this.#cluster;
@@ -280,8 +284,9 @@ export class Dashboard {
   }
 
   /**
-   * Plans a kill, pause or start from the last polled state of the local processes. The process is
-   * checked again before it is signalled.
+   * Handles a shortcut that kills, pauses or starts a local node. The decision is based on the last
+   * polled state of the node's process. That state may be stale, so the process is checked again
+   * before it is signalled.
    */
   #startFault(action: FaultAction): void {
     const { view, selected, permissions } = this.model();

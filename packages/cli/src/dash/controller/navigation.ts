@@ -1,4 +1,11 @@
-/* Pure handlers for the keyboard shortcuts that change only the view, not the cluster. */
+/*
+ * Pure handlers for the keyboard shortcuts that change only the view, not the cluster. Each handler
+ * returns the UI fields to change.
+ *
+ * A moment is the cluster's state at one time. While `frozenMoment` is set, the screen shows that
+ * moment instead of the live cluster. `scrollAnchor` is the scroll position, or null if the page is
+ * not scrolled.
+ */
 import { PARTITION_SIDE_LABELS } from "../controls/cluster-actions.ts";
 import { filterFeed, indexInFeed } from "../../dash-state/event-feed.ts";
 import { graphemesOf } from "../text/format.ts";

@@ -20,7 +20,10 @@ export interface Permissions {
   readonly isReplay?: boolean;
 }
 
-/** Whether `action` acts on a node's process. */
+/**
+ * Whether `action` kills, starts, restarts, pauses or resumes a node's process. The dashboard calls
+ * all of these actions faults.
+ */
 export function isFaultAction(action: KeyAction): action is FaultAction {
   return ["kill", "killLeader", "startOrRestart", "pauseOrResume"].includes(action);
 }
@@ -48,7 +51,7 @@ export function whyFaultDisabled(
   return row.localNode.state === "stopped" ? `${row.id} is not running; r starts it` : null;
 }
 
-/** Plans `action` for the current state of `row`. */
+/** Decides whether to run `action` on the node in `row` at once, ask for confirmation, or refuse. */
 export function planFault(
   action: FaultAction,
   row: NodeRow | null,
@@ -91,7 +94,10 @@ function askToConfirm(
   };
 }
 
-/** The cluster's fault tolerance without `row`: "leaves 2/3 up: tolerates no failure". */
+/**
+ * Describes the cluster's fault tolerance if the node in `row` goes down. For example: "leaves 2/3
+ * up: tolerates no failure".
+ */
 export function effectOfLosing(row: NodeRow, { report }: ClusterView): string {
   const { upVoterCount, voterCount, failureTolerance } = withoutNode(report, row.id);
   const remainingText = `leaves ${upVoterCount}/${voterCount} up`;

@@ -11,7 +11,10 @@ import type { ClusterAction } from "./keymap.ts";
 import type { ClusterView, NodeRow } from "../../dash-state/select.ts";
 import type { UiState } from "./ui-state.ts";
 
-/** The labels of the sides into which the partition editor can split the nodes. */
+/**
+ * In the dashboard's partition editor, the user sets up a network partition by assigning each node
+ * to a side. These are the labels of the sides.
+ */
 export const PARTITION_SIDE_LABELS = ["A", "B", "C"] as const;
 
 /** Placeholder for a node that has no id yet. No real id contains a space. */
@@ -119,8 +122,8 @@ function planMembershipChange(
 }
 
 /**
- * The sides with which the partition editor opens: those of the current partition, or else the
- * user's last choice.
+ * The side of each node when the partition editor opens. Uses the current network partition if
+ * there is one that the editor can show, and otherwise the user's last choice.
  */
 export function initialSides({ view, ui }: KeyContext): UiState["partitionSides"] {
   const { partitionSides } = liveScene(view, null);

@@ -4,7 +4,10 @@ import { scaleIfSlow } from "../../connection/connection-settings.ts";
 /** Keys are `PREFIX/LEASE-ID/NUMBER`. The lease id is random, so no existing key is overwritten. */
 export const LOAD_PREFIX = "quorate-demo-load/";
 
-/** Low enough for the dashboard to draw each new Raft log entry. Each write is followed by one read. */
+/**
+ * The write rate. It is low enough for the dashboard to draw each new Raft log entry. Each write is
+ * followed by one read.
+ */
 export const LOAD_WRITES_PER_SECOND = 15;
 
 const KEY_COUNT = 16;
@@ -16,8 +19,9 @@ const IN_FLIGHT_MAX = 4;
 const LEASE_TTL_MS = 10_000;
 
 /**
- * The request timeout, which is longer than a failover. It also bounds how long quitting waits for
- * the lease to be revoked.
+ * Returns the options for every request. The timeout is long enough to outlast a failover, and is
+ * extended if the cluster runs in slow mode. The timeout also limits how long the dashboard waits
+ * at exit for the lease to be revoked.
  */
 const requestOptions = (): { timeoutMs: number } => ({ timeoutMs: scaleIfSlow(1_000) });
 

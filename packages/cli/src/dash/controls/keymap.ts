@@ -1,10 +1,13 @@
 /** The input mode, which selects the key bindings. `slow` is a slow-motion replay. */
 export type Mode = "browse" | "confirm" | "write" | "filter" | "partition" | "help" | "slow";
 
-/** Keys that act on one node's process. */
+/** Actions on one node's process. */
 export type FaultAction = "kill" | "killLeader" | "startOrRestart" | "pauseOrResume";
 
-/** Keys that run a command. */
+/**
+ * Actions that run a command on the cluster. `timeOut` expires the selected node's election timer.
+ * `tour` starts the guided tour.
+ */
 export type ClusterAction =
   | "heal"
   | "applyPartition"
@@ -14,7 +17,15 @@ export type ClusterAction =
   | "removeNode"
   | "tour";
 
-/** Keys that change only what is shown. */
+/**
+ * Actions that change only what is shown. The less obvious ones:
+ * - `side` puts the selected node on one side of a planned network partition.
+ * - `step` moves back or forward through the recorded cluster states.
+ * - `election` jumps to the previous or next leader change.
+ * - `live` returns to the present.
+ * - `mark` remembers the displayed state, and `compare` compares the displayed state with the
+ * remembered one.
+ */
 export type ViewAction =
   | "move"
   | "nextNode"
@@ -34,7 +45,10 @@ export type ViewAction =
   | "mark"
   | "compare";
 
-/** Keys that control slow motion. */
+/**
+ * Actions that control a slow-motion replay. `unfoldPlayback` toggles whether each message is shown
+ * separately. `showSequence` opens the sequence diagram.
+ */
 const PLAYBACK_ACTIONS = [
   "pausePlayback",
   "stepPlayback",
@@ -71,8 +85,8 @@ export interface Binding {
   readonly keys: readonly string[];
   readonly action: KeyAction;
   /**
-   * The label in the footer, or null to leave the binding out of the footer. If it is empty, the
-   * key is shown together with the next binding: ↑ and ↓ share the label "node".
+   * The label in the footer, or null to leave the binding out of the footer. An empty string makes
+   * this key share the next binding's label. For example, ↑ and ↓ share the label "node".
    */
   readonly footerLabel: string | null;
   /** Description on the help page. */
@@ -246,7 +260,10 @@ const KEY_LABELS: Readonly<Record<string, string>> = {
   backspace: "Backspace",
 };
 
-/** Our names for the keys that Ink reports as flags. */
+/**
+ * Ink reports a special key by setting a boolean such as `upArrow`. This table maps each boolean to
+ * the key's name in {@link KEYMAP}.
+ */
 const SPECIAL_KEYS = {
   upArrow: "up",
   downArrow: "down",

@@ -10,17 +10,18 @@ import type { NodeRow } from "../../dash-state/select.ts";
 import type { UiState } from "./ui-state.ts";
 import { scaleIfSlow } from "../../connection/connection-settings.ts";
 
+/** A row of the dashboard's keys page. */
 export interface ShownKey {
   readonly key: string;
   readonly keyBytes: Uint8Array;
   readonly modRevision: number;
   readonly version: number;
-  /** The start of the value; null if it has not been fetched. */
+  /** A preview of the value's first bytes, or null if the value has not been fetched. */
   readonly value: string | null;
 }
 
 export type ShownChange = Pick<HistoryChange, "revision" | "time" | "user" | "type"> & {
-  /** The start of the value. */
+  /** A preview of the value's first bytes. */
   readonly value: string;
 };
 
@@ -32,8 +33,9 @@ interface ShownHistory {
 }
 
 /**
- * Log entries, keys and key history, which the nodes' status streams do not include. They are
- * requested from the selected node while a page shows them.
+ * The data that the dashboard fetches on demand: log entries, keys, or one key's history. The
+ * nodes' status updates do not include this data, so the dashboard requests it from the selected
+ * node while a page shows it. One such fetch is called a lookup.
  */
 export interface Lookups {
   readonly nodeId: NodeId | null;
@@ -51,7 +53,10 @@ const SCREEN_ROWS_MAX = 56;
 export const LISTED_ROWS_MAX = 1000;
 const HISTORY_TIMEOUT_MS = 1_000;
 const PREVIEW_MAX_BYTES = 200;
-/** The most bytes of values that one lookup fetches. The next lookup fetches the rest. */
+/**
+ * A lookup stops fetching values once their total size reaches this limit. The next lookup
+ * continues with the remaining values.
+ */
 const FETCHED_MAX_BYTES = 1024 * 1024;
 
 /** The row of `key`. If that key no longer exists, the row of the next key, or else the last row. */
@@ -70,9 +75,9 @@ export function rowOfChange(changes: readonly ShownChange[], revision: number | 
 }
 
 /**
- * Provides a new client whenever the user selects another node, or the selected node restarts. One
- * shared client would not work. A client refuses data older than the newest revision that it has
- * seen, so after reading from an up-to-date node it could not read from a lagging one.
+ * Creates a new client whenever the user selects another node, or the selected node restarts. A
+ * single client would not work, because a client rejects data older than the newest revision that
+ * it has seen. After reading from an up-to-date node, it could not read from a lagging node.
  */
 export class LookupClient {
   readonly #connect: () => QuorateClient;

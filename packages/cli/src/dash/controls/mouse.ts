@@ -67,7 +67,8 @@ function clickTargets(lines: readonly string[], column: number, row: number): Mo
   const items = [...line.matchAll(/(\[\]|[^\s(:[─-]+)(?:[ :][a-z]\w*)+/gu)];
   const item = items.find(({ index, 0: text }) => index <= column && column < index + text.length);
   if (item?.[1] === undefined) return [];
-  // A two-character label such as "↑↓" is two keys.
+  // A two-character label such as "↑↓" names two keyboard keys. Use the second key if its character
+  // was clicked, and otherwise the first.
   const label = item[1].length === 2 ? item[1].charAt(column === item.index + 1 ? 1 : 0) : item[1];
   return [{ key: KEYS_BY_LABEL[label] ?? label }];
 }
@@ -83,8 +84,8 @@ function clickedTableNode(
 ): string | undefined {
   const line = lines[row] ?? "";
   const panelLeftColumn = line.slice(0, column + 1).search(/(?<=^|[│|])[│|](?!.*[│|]{2})/u);
-  // In ASCII mode, a node box at the left edge of the diagram looks like a table row, so ignore the
-  // "Cluster" panel.
+  // Ignore clicks in the "Cluster" panel, which holds a diagram of the nodes. In ASCII mode, a
+  // node's box at the left edge of that panel would be mistaken for a table row.
   const topEdge = lines
     .slice(0, row)
     .findLast((text) => /[╭+]/u.test(text.charAt(panelLeftColumn)));

@@ -1,7 +1,8 @@
 /*
- * Pure functions that track and advance a playback position. The content being played is in
- * `episode`. It is either a slow-motion replay of one election or write (the type `Episode`), or a
- * scripted scenario of `quorate lab`.
+ * The dashboard can play an animation step by step: either a slow-motion replay of one election or
+ * write, or a scripted scenario of `quorate lab`. Each step has a caption, and may show a message
+ * travelling from one node to another. These pure functions advance, pause and seek in such an
+ * animation.
  */
 import type { Episode } from "../../playback/episode.ts";
 import { foldEpisode } from "../../playback/folded-steps.ts";
@@ -27,11 +28,13 @@ const STEP_JUMP_BY_KEY: Readonly<Record<string, number>> = {
   end: Infinity,
 };
 
+/** An animation. Each step's `sentence` is its caption. */
 interface Playable {
   readonly steps: readonly { readonly sentence: string }[];
 }
 
 export interface Playback<Shown extends Playable = Episode> {
+  /** The animation being played. The default type, `Episode`, is a replay of one election or write. */
   readonly episode: Shown;
   /** Index of the current step. */
   readonly step: number;
@@ -88,7 +91,7 @@ function togglePause<Shown extends Playable>(playback: Playback<Shown>): Playbac
 
 /**
  * Switches between the folded view, where a step groups related messages, and the unfolded view,
- * with one step per message. Stays at the same time in the episode.
+ * with one step per message. Playback continues from the same moment of the election or write.
  */
 export function toggleFolding(playback: Playback): Playback {
   const episode = playback.episode.unfolded ?? foldEpisode(playback.episode);

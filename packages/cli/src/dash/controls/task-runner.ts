@@ -29,7 +29,7 @@ export class TaskRunner {
   readonly #options: TaskOptions;
   readonly #uiStore: UiStore;
   readonly #dispatch: (input: DashInput) => void;
-  /** Running commands, by what they change. */
+  /** The latest unfinished command in each category: network faults and membership changes. */
   readonly #runningCommands = new Map<"faults" | "members", Promise<void>>();
 
   constructor(options: TaskOptions, uiStore: UiStore, dispatch: (input: DashInput) => void) {

@@ -47,7 +47,7 @@ export interface UiState {
   readonly prefix: string;
   /** The key that is selected on the keys page, and whose changes the history page lists. */
   readonly selectedKey: Uint8Array | null;
-  /** The moment shown while the screen is frozen. */
+  /** The cluster state that stays on screen while the user has frozen the display. */
   readonly frozenMoment: ClusterMoment | null;
   /** Whether a recording is playing. */
   readonly isPlaying: boolean;
@@ -74,10 +74,11 @@ export interface UiState {
   /** Why the sequence page has no episode to show. Null while an episode is being loaded. */
   readonly noEpisodeReason: string | null;
   /**
-   * The time that was on screen when the user last started an election replay. The dashboard
-   * suggests a replay only for elections after that time.
+   * The timestamp of the cluster state that was on screen when the user last started an election
+   * replay. The dashboard suggests a replay only for later elections.
    */
   readonly replayedAtMs: number | null;
+  /** Whether the dashboard is sending generated reads and writes to the cluster, as a demo. */
   readonly isLoadRunning: boolean;
 }
 

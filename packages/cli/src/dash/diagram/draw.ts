@@ -7,6 +7,10 @@ import { shorten, shortenLabel } from "./spans.ts";
 import type { Scene, SceneMessage, SceneSide } from "./scene.ts";
 import { arrowheadOf, cellAlong, drawPath, drawGlyph, type Path, pathBetween } from "./path.ts";
 
+/**
+ * The colour of a message's arrow, by whether the message is a request, a positive reply, a
+ * refusal, or lost.
+ */
 const TONE_BY_VERDICT = {
   request: "accent",
   granted: "leader",
@@ -62,7 +66,7 @@ function cellsAboveAndBelow({ x, y, width }: Rect): Point[] {
   return [y - 1, y + 1].map((row) => ({ x: x + Math.floor(width / 2), y: row }));
 }
 
-/** Draws a heading above each side of a partition, and a wall between the sides. */
+/** Draws a heading above each side of a network partition, and a vertical line between the sides. */
 function drawPartitionSides(canvas: Canvas, scene: Scene, { regions }: Layout): void {
   if (regions.length === 0) return drawPartitionSummary(canvas, scene.partitionSides);
   for (const [at, { x, width, side }] of regions.entries()) {
@@ -113,6 +117,10 @@ function arrowFor(message: SceneMessage, layout: Layout): Arrow[] {
   return [{ message, path, middle: cellAlong(path, 0.5) ?? from, tone: messageTone(message) }];
 }
 
+/**
+ * The colour of a message. A null `from` or `to` means the client, whose messages use the same
+ * colour as latencies. Routine messages, such as heartbeats, have less prominent colours.
+ */
 export function messageTone({ from, to, verdict, isRoutine }: SceneMessage): Tone {
   if (from === null || to === null) return "latency";
   if (isRoutine === true) return verdict === "request" ? "good" : "dim";

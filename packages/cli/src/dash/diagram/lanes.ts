@@ -25,7 +25,7 @@ const TRAVEL_MIN_COLUMNS = 3;
  * Assigns the messages to lanes, at most `maxLanesPerNode` for each node. A request and its reply
  * are both drawn beside the request's receiver, so a leader's broadcast is spread over its
  * followers' rows. If the request's receiver has no free lane, the request's sender is used
- * instead.
+ * instead. Routine messages, such as heartbeats, are placed last.
  */
 export function assignLanes(
   messages: readonly SceneMessage[],
@@ -57,6 +57,11 @@ export function assignLanes(
   return lanes;
 }
 
+/**
+ * Whether the message is best drawn beside its receiver. A null `from` or `to` is the client, which
+ * has no lanes. `verdict` says whether the message is a request, a reply ("granted" or "refused"),
+ * or lost.
+ */
 function prefersReceiverLane({ from, to, verdict }: SceneMessage): boolean {
   return from === null || (to !== null && (verdict === "request" || verdict === "lost"));
 }

@@ -2,14 +2,18 @@ import type { NodeId } from "@quorate/wire";
 import type { Point, Rect } from "./canvas.ts";
 import type { Scene, SceneSide } from "./scene.ts";
 
-/** A size of node box, and the space that it needs beside or below it for the links. */
+/**
+ * The cluster diagram draws each node as a box, and each network link as a line between two boxes.
+ * This is one possible box size, in terminal cells. `gap` is the minimum space between boxes, which
+ * leaves room for the lines.
+ */
 interface BoxSize {
   readonly width: number;
   readonly height: number;
   readonly gap: Point;
 }
 
-/** Largest first. */
+/** The box sizes to try, from largest to smallest. */
 const BOX_SIZES: readonly BoxSize[] = [
   { width: 27, height: 6, gap: { x: 14, y: 4 } },
   { width: 21, height: 5, gap: { x: 8, y: 3 } },
@@ -52,6 +56,7 @@ const SMALLER_BOX_TRIES_MAX = 2;
 /** In the animated view, the rows left between two boxes, so that a message can be seen to travel. */
 const ANIMATED_GAP_ROWS = 4;
 const CLIENT_WIDTH = 10;
+/** The number of segments with which `spacedEvenly` approximates the ring's outline. */
 const CURVE_SAMPLES = 240;
 
 /**
@@ -62,7 +67,7 @@ export interface Region extends Rect {
   readonly side: SceneSide | null;
 }
 
-/** Where everything is. No two rectangles of `boxes` and `client` overlap. */
+/** The positions of the node boxes and the client's box in the diagram. No two boxes overlap. */
 export interface Layout {
   readonly boxes: ReadonlyMap<NodeId, Rect>;
   readonly client: Rect | null;
@@ -83,7 +88,10 @@ interface Group {
   readonly side: SceneSide | null;
 }
 
-/** Places the largest boxes that fit; null if even the smallest do not. */
+/**
+ * Lays out the diagram with the largest node boxes that fit. Returns null if even the smallest
+ * boxes do not fit.
+ */
 export function layOut(scene: Scene, width: number, height: number): Layout | null {
   const headingRows = height >= HEADING_GAP_MIN_ROWS ? 2 : 1;
   const top = scene.partitionSides.length > 0 ? headingRows : 0;
@@ -276,7 +284,7 @@ function spacedEvenly(count: number, extent: Point, box: BoxSize, offset: number
   });
 }
 
-/** Scales the points to whole cells from 0 to `extent`. */
+/** Scales the points to integer terminal coordinates between 0 and `extent`. */
 function scaleToExtent(points: readonly Point[], extent: Point): Point[] {
   const scale = (axis: "x" | "y", value: number): number => {
     const values = points.map((point) => point[axis]);

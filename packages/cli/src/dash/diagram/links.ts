@@ -16,7 +16,10 @@ import {
 } from "./path.ts";
 import type { Scene, SceneLink, SceneNode } from "./scene.ts";
 
-/** Both directions between two nodes. `forward` leads from `a` to `b`. */
+/**
+ * Two nodes and the links between them. `forward` leads from `a` to `b`, and `back` from `b` to
+ * `a`.
+ */
 interface NodePair {
   readonly a: SceneNode;
   readonly b: SceneNode;
@@ -26,7 +29,7 @@ interface NodePair {
 
 /** How the line between two nodes looks. */
 interface LineStyle {
-  /** A line with a higher rank is drawn on top of other lines, and its label is placed first. */
+  /** A line with a higher z-index is drawn on top of other lines, and its label is placed first. */
   readonly zIndex: number;
   readonly stroke: Stroke;
   readonly tone: Tone;

@@ -99,8 +99,8 @@ function membershipOf(member: MemberStatus | undefined): SceneNode["membership"]
 }
 
 /**
- * The votes that a candidate has. The total comes from its own status, and the names from each
- * voter's `votedFor`.
+ * The votes that a candidate has received. The count comes from the candidate's status. The ids of
+ * the nodes that voted for it come from each node's `votedFor`.
  */
 function votesOf(candidate: NodeStatus, { rows }: ClusterView): SceneNode["votes"] {
   const { votesGranted, nodeId, currentTerm, role, members } = candidate;
@@ -156,8 +156,9 @@ function isLeaderOf(leader: NodeStatus | null, follower: NodeStatus | null): boo
 }
 
 /**
- * The sides of a partition, and whether each has a quorum. Empty if there is no partition. A quorum
- * needs a majority in each of `voterSets`.
+ * The groups of nodes into which a network partition splits the cluster, and whether each group has
+ * a quorum. Empty if there is no partition. A quorum needs a majority in each of `voterSets`, of
+ * which there are two during joint consensus.
  */
 export function sceneSides(
   ids: readonly NodeId[],

@@ -81,8 +81,9 @@ export function drawNode(canvas: Canvas, node: SceneNode, rect: Rect): void {
 }
 
 /**
- * Fills a node's box for a cluster in slow mode (`up --slow`). The box shows the node's role and
- * its count of votes or acknowledgements. The election timer is drawn in the bottom border.
+ * Fills a node's box for a cluster in slow mode (`quorate up --slow`), which runs slowly enough to
+ * watch. The box shows the node's role and its count of votes or acknowledgements. The election
+ * timer is drawn in the bottom border.
  */
 function drawSlowModeDetails(
   canvas: Canvas,
@@ -166,8 +167,8 @@ function drawTitle(canvas: Canvas, node: SceneNode, { x, y, width }: Rect): void
 }
 
 /**
- * The style of a node's term. It is dimmed for an unavailable node, whose last reported term may be
- * outdated.
+ * The style of a node's term number. The term is dimmed for an unavailable node (dashed frame),
+ * because it may be outdated. Only a leader (double frame) gets a solid fill.
  */
 export function termStyle({ role, term }: SceneNode): CellStyle {
   const { borderCharacters } = ROLE_STYLES[role];
@@ -236,7 +237,10 @@ function timerSpans({ electionTimer }: SceneNode, width: number, elapsedStyle: C
   ];
 }
 
-/** A node without a frame: its role's glyph, name, term and timer, and the role below if it fits. */
+/**
+ * Draws a node where there is no room for a frame. The first row has the role's glyph, and the
+ * node's name, term and election timer. A second row, if there is one, names the role.
+ */
 function drawFramelessNode(canvas: Canvas, node: SceneNode, { x, y, width, height }: Rect): void {
   const { glyph, tone } = ROLE_STYLES[node.role];
   const term = node.term === null ? "" : `T${compactCount(node.term, 3)}`;

@@ -72,8 +72,9 @@ export function arrowheadOf(path: Path): string {
 }
 
 /**
- * The arrowhead at the end of a path to `box`. A box of fewer than three rows has no frame. If the
- * path ends above or below such a box, the arrowhead points vertically at the box's text.
+ * The arrowhead at the end of a path to `box`. A box of fewer than three rows is drawn as text
+ * without a border. If the path ends above or below such a box, the arrowhead points vertically at
+ * that text.
  */
 export function arrowInto(path: Path, box: Rect): string {
   const y = cellAlong(path, 1)?.y ?? box.y;

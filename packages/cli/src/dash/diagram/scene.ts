@@ -1,7 +1,10 @@
 import type { NodeId, NodeStatus } from "@quorate/wire";
 import type { StepMessage } from "../../playback/episode.ts";
 
-/** Everything that the diagram draws. It may come from live statuses or from traces. */
+/**
+ * Everything that the dashboard's cluster diagram draws. The data comes from the nodes' live
+ * status, or from their traces, which are recordings of their Raft activity.
+ */
 export interface Scene {
   /** The nodes are drawn as boxes in a ring, in this order, clockwise from the top. */
   readonly nodes: readonly SceneNode[];
@@ -11,8 +14,8 @@ export interface Scene {
   readonly messages: readonly SceneMessage[];
   readonly hasClient: boolean;
   /**
-   * Whether this is the animated view of a cluster in slow mode (`up --slow`). Node boxes then stay
-   * in place when a client appears.
+   * Whether this is the animated view of a cluster whose timers and messages are slowed down
+   * (`quorate up --slow`). Node boxes then stay in place when a client appears.
    */
   readonly isAnimated?: boolean;
   /** The old and the new voters, while the newest leader is in a joint configuration (Raft §6). */
@@ -68,7 +71,7 @@ export interface SceneNode {
   readonly internals?: NodeInternals;
 }
 
-/** A node's internal Raft state, which changes too quickly to be watched except on a slow cluster. */
+/** A node's internal Raft state. It changes too quickly to watch unless the cluster is slowed down. */
 export interface NodeInternals {
   /** The end of its log, without gaps. A node that is down keeps its log. */
   readonly log: readonly SceneEntry[];
@@ -122,8 +125,9 @@ export interface SceneEntry {
    */
   readonly kind?: "noop" | "members" | "joint" | "new" | "bare";
   /**
-   * How far this node has processed the entry. The last three are the possible outcomes of applying
-   * it.
+   * How far this node has processed the entry. Applying a committed entry ends in `applied`, in
+   * `duplicate` if the entry is a client's retry and was skipped, or in `refused` if the store
+   * rejected the command.
    */
   readonly stage: "stored" | "committed" | "applied" | "duplicate" | "refused";
 }

@@ -1,7 +1,8 @@
 /*
- * Formats a node's progress towards a majority of votes, replicas or read confirmations. The
- * exported functions return alternative wordings, longest first, so that the caller can pick one
- * that fits.
+ * Formats a node's progress towards a majority, called a tally. A tally counts a candidate's votes,
+ * the stored copies of a log entry, or the nodes that confirmed the leader for a read. The exported
+ * functions return alternative wordings, longest first, so that the caller can pick one that fits
+ * the screen.
  */
 import type { QuorumCount, Scene, Tally } from "./scene.ts";
 import type { Span } from "./spans.ts";
@@ -24,8 +25,8 @@ function majorityText({ count, needed }: QuorumCount): string {
 }
 
 /**
- * The wordings of one node's progress towards a majority, longest first. `tally.of` names what is
- * counted. `joint` lists the old and new voters during a joint configuration.
+ * The wordings of one node's progress towards a majority, longest first. During a joint
+ * configuration, `joint` lists the old and new voters.
  */
 export function tallyVariants(tally: Tally, joint: Scene["jointConfig"] = null): Span[][] {
   const { count, counted, inNewConfig, index } = tally;
@@ -33,8 +34,8 @@ export function tallyVariants(tally: Tally, joint: Scene["jointConfig"] = null):
     counted === "confirmations" ? " for a read" : index === undefined ? "" : ` of entry ${index}`;
   if (inNewConfig === undefined) {
     const countText = ` ${count} ${count === 1 ? SINGULAR_NOUNS[counted] : counted}`;
-    // The text says "known" because the count includes only the copies that were acknowledged to
-    // the leader. The diagram may already show the entry on more nodes.
+    // The wordings for a log entry say "knows of" or "known", because the leader counts only
+    // acknowledged copies. The diagram may already show the entry on more nodes.
     const texts =
       index === undefined
         ? [

@@ -4,9 +4,9 @@ import { sceneEntry } from "../diagram/scene-entry.ts";
 import type { Activity, LiveEvent } from "./activity.ts";
 
 /**
- * Converts a log entry from a node's trace to a `SceneEntry`. The scene is the dashboard's animated
- * diagram of the cluster. The trace omits the contents of commands, so those are looked up with
- * `entryAt`.
+ * Converts a log entry, as reported in a node's trace events, to the form that the dashboard's
+ * cluster diagram draws. Trace events omit the contents of commands, so `entryAt` looks the
+ * contents up.
  */
 function toSceneEntry(
   { nodeId, index, term, kind }: LoggedEntry,
@@ -40,7 +40,7 @@ export function sceneLog(
   return log.map((entry) => toSceneEntry(entry, activity, commitIndex, lastApplied));
 }
 
-/** A log entry with the name used for it in the narration, the text that explains the diagram. */
+/** A log entry, with the name by which the dashboard's narration refers to the entry. */
 export interface NamedEntry extends LoggedEntry {
   /** Such as `x=1`, `C_new` or `entry 4`. */
   readonly name: string;
@@ -62,8 +62,9 @@ export function userVisibleEntries(
     if (kind === "joint") return [{ ...entry, name: "C_old,new", isWrite: false }];
     if (kind === "new") return [{ ...entry, name: "C_new", isWrite: false }];
     /**
-     * A "bare" entry is drawn as just its term. Either its content is not known yet, or it is a
-     * placeholder from a figure of the Raft paper.
+     * An entry has the kind "bare" when there is no command to show, for one of two reasons: the
+     * entry's content is not known yet, or the entry is a placeholder that reproduces a figure of
+     * the Raft paper. `entryAt` finds only the placeholders.
      */
     const isFromPaperFigure =
       kind === "bare" && activity.entryAt(index, term, entry.nodeId) !== undefined;

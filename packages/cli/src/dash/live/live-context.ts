@@ -67,8 +67,8 @@ function lastLogTermOf({ detail }: LiveEvent): number {
 }
 
 /**
- * The current state of the node that produced `event`, if it is running and is the leader of that
- * event's term.
+ * If the node that produced `event` is running and is the leader of that event's term, returns the
+ * node's latest event, which holds its current state.
  */
 export function stateIfStillLeader(
   event: LiveEvent,

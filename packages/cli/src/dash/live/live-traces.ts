@@ -6,7 +6,10 @@ import { type LiveFrame, buildLiveFrame } from "./live-frame.ts";
 import { observedFacts } from "./observed-facts.ts";
 import { type Inspector, TraceTailer } from "./trace-tailer.ts";
 
-/** The animation uses events up to this old. No election or write that it shows takes longer. */
+/**
+ * The maximum age of the events that the animation uses. It is long enough to cover a whole
+ * election or write.
+ */
 const EVENT_MAX_AGE_MS = 30_000;
 const RETRY_MS = 1000;
 /**
@@ -18,7 +21,10 @@ const SKEW_MIN_MS = 200;
 interface PollState {
   nextReadMs: number;
   problem: string | null;
-  /** The processes whose traces have been read. */
+  /**
+   * The boot ids of the node processes whose traces have been read at this address. A node gets a
+   * new boot id each time it starts.
+   */
   readonly bootIds: Set<string>;
 }
 
@@ -33,6 +39,10 @@ export class LiveTraces {
   /** For each node, when the last successful read of its trace began. */
   readonly #readUntilMs = new Map<NodeId, number>();
   #tailer: TraceTailer;
+  /**
+   * The last `ClusterState.generation` seen. A change means that the cluster may have been deleted
+   * and created again, so the traces read so far are discarded.
+   */
   #generation = 0;
 
   constructor(inspectorFor: (address: string) => Inspector, nowMs: () => number) {
@@ -120,8 +130,8 @@ export class LiveTraces {
 }
 
 /**
- * A node's recent events, converted to the dashboard's clock. Includes the last event before the
- * window, which supplies the node's state.
+ * A node's events from the last `EVENT_MAX_AGE_MS`, with times converted to the dashboard's clock.
+ * One older event is included too, because it shows the node's state at the start of that period.
  */
 function eventsUntil({ detailedEvents, rawSkewMs }: NodeRecord, nowMs: number): TraceEvent[] {
   if (rawSkewMs === null) return [];

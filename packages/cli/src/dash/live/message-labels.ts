@@ -137,8 +137,8 @@ function successLabels(
 }
 
 /**
- * Whether all entries are from `term` and are only the cluster's internal bookkeeping. Users'
- * writes, membership changes and a new leader's no-op do not count as bookkeeping.
+ * Whether all entries are from `term` and were written by the cluster for its own maintenance.
+ * Users' writes, membership changes and a new leader's no-op do not count as maintenance.
  */
 function isBookkeeping(
   entries: readonly LoggedEntry[],

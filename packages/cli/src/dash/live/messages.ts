@@ -1,6 +1,8 @@
 /*
- * Builds the diagram's arrows for messages in flight. An arrow reaches the receiver only if the
- * receiver's own trace shows that the message arrived.
+ * Builds the arrows that show Raft messages moving between nodes in the dashboard's cluster
+ * diagram. The input is each node's trace: its record of events such as sending and receiving a
+ * message. An arrow reaches the receiver only if the receiver's trace shows that the message
+ * arrived.
  */
 import { classifyMessage } from "../../playback/message-wording.ts";
 import {
@@ -30,14 +32,15 @@ const DURATION_FACTORS = {
   clientShown: 4,
 } as const;
 
-/** The fraction of its path that an arrow travels while the message's arrival is unconfirmed. */
+/** Until the receiver's trace shows the message, its arrow moves at most this fraction of the way. */
 const UNCONFIRMED_MAX_PROGRESS = 0.75;
 
 type MessageTraceEvent = LiveEvent & TraceEvent<MessageFact>;
 
 /**
- * At most one message for each pair of nodes: the latest, except that a heartbeat never replaces a
- * more important message.
+ * Returns the arrows to draw, at most one for each pair of nodes. Heartbeats have lower priority
+ * than other messages. Next, a message in flight is preferred to one that has arrived. Among
+ * equals, the latest message is drawn.
  */
 export function messagesInFlight(context: LiveContext): SceneMessage[] {
   const { events, nodes, nowMs, messageDelayMs, links } = context;
@@ -154,8 +157,9 @@ function unconfirmedArrow(
 }
 
 /**
- * The arrow between the client and the leader. Traces do not record when a reply is sent to a
- * client, so a reply is labelled "reply ready" and stays near the leader.
+ * Returns the arrow between the client and the leader, if there is one. Traces show when a request
+ * completes, but not when its reply is sent. So the reply's arrow is labelled "reply ready", and
+ * stops near the leader.
  */
 export function clientMessages(context: LiveContext): SceneMessage[] {
   const { recentEvents, nowMs, messageDelayMs } = context;

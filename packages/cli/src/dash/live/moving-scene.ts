@@ -19,8 +19,12 @@ const UNKNOWN_RAFT_STATE = {
 const NO_LOG = { log: [], snapshot: null, lastApplied: 0 };
 
 /**
- * Builds one frame of the animated cluster diagram from the nodes' Raft event traces. The result
- * lists the nodes, links and messages to draw.
+ * Builds one frame of the animated cluster diagram. The result lists the nodes, links and messages
+ * to draw.
+ *
+ * A node's state comes from its trace of Raft events: `after` is the state after the event being
+ * shown, and `detail` adds the log and the followers' progress. For a node without a trace, the
+ * state comes from its status report (`nodeFromStatus` and `logFromStatus`).
  */
 export function animatedScene(context: LiveContext): Scene {
   const { links, configuration } = context;
@@ -81,7 +85,7 @@ function toSceneNode(node: ObservedNode, context: LiveContext): SceneNode {
   };
 }
 
-/** Whether a later term is known to have had a leader. */
+/** Whether any node's state or log shows that a leader was elected in a term after `term`. */
 function hasLaterTermHadLeader(term: number | null, { stateByNode }: LiveContext): boolean {
   return [...stateByNode.values()].some(({ after, detail }) => {
     const knowsLeader =
@@ -106,6 +110,7 @@ function isMember(id: NodeId, { voters, votersOutgoing, learners }: Configuratio
   return [voters, votersOutgoing, learners].some((ids) => ids.includes(id));
 }
 
+/** The short label to show with a node, such as "removed". Null if there is none. */
 function noteOf(
   { id, note = null }: ObservedNode,
   { configuration, events }: LiveContext,

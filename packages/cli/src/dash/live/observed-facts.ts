@@ -8,8 +8,8 @@ import type { SceneLink, SceneNode, NodeInternals } from "../diagram/scene.ts";
 const UNAVAILABLE_REASONS = ["killed", "down", "paused", "unknown"] as const;
 
 /**
- * What the nodes' Raft event traces do not show: the current time, and the state of the processes
- * and links.
+ * The dashboard draws the cluster from each node's trace of Raft events. This object supplies what
+ * the traces lack: the current time, and the state of the processes and network links.
  */
 export interface ObservedFacts {
   readonly nowMs: number;
@@ -23,8 +23,8 @@ export interface ObservedFacts {
   readonly links: readonly SceneLink[];
   readonly selectedId: NodeId | null;
   /**
-   * Set in a lab scenario in which leaders commit an older term's entry by counting replicas, in
-   * violation of Raft §5.4.2.
+   * True in a teaching simulation that deliberately violates Raft §5.4.2: its leaders commit an
+   * older term's entry by counting replicas.
    */
   readonly commitsOldTermEntries?: boolean;
 }
@@ -36,7 +36,7 @@ export interface ObservedNode {
   readonly note?: string | null;
   readonly timer?: NodeInternals["electionTimer"];
   /**
-   * The node as the cluster diagram would draw it from its status reply alone. Used only if the
+   * How to draw the node in the cluster diagram, according to its status reply. Used only if the
    * node has no event trace.
    */
   readonly nodeFromStatus?: SceneNode;

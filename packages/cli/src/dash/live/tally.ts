@@ -11,8 +11,12 @@ import {
 } from "./live-context.ts";
 
 /**
- * A node's progress towards a majority: of votes, of replicas of an entry, or of leadership
- * confirmations for a read. Counts only the replies that the node has received.
+ * The counter that the dashboard shows for a node's progress towards a majority. It counts votes,
+ * replicas of an entry, or confirmations of leadership for a read. Only replies that the node has
+ * received are included.
+ *
+ * `latestEvent` is the node's newest trace event. Its `after` and `detail` fields describe the
+ * node's Raft state after that event.
  */
 export function tallyOf(latestEvent: LiveEvent, context: LiveContext): Tally | null {
   const { nodeId, after, detail, configuration } = latestEvent;

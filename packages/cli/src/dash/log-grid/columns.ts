@@ -67,8 +67,8 @@ export function latestColumns(
 }
 
 /**
- * Columns for the whole logs, if they fit. Otherwise entries on which all logs agree are left out,
- * starting with internal entries such as no-ops.
+ * Returns a column for every log entry, if they all fit in `width`. Otherwise leaves out entries on
+ * which all logs agree, starting with internal entries such as no-ops.
  */
 export function mostRelevantColumns(logs: readonly GridLog[], width: number): Column[] {
   const ranked = rankIndexes(logs, width);
@@ -88,9 +88,9 @@ export function mostRelevantColumns(logs: readonly GridLog[], width: number): Co
   }
   const chosen: Column[] = [];
   for (const index of ranked) {
-    // A narrow cell can show only the entry's term, without its command. But the entry then looks
-    // like an internal one, such as a no-op. So fall back to the term only for an entry that must
-    // be shown: a log's last entry, or an entry that conflicts with the leader's log.
+    // If an entry's command does not fit, the cell could show just the term. But the entry would
+    // then look like an internal one, such as a no-op. So drop the command only if the entry must
+    // be shown: it is a log's last entry, or it conflicts with the leader's log.
     const details: Detail[] = logs.some((log) => isLastOrConflicting(log, index))
       ? ["commands", "terms"]
       : ["commands"];

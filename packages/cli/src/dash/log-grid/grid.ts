@@ -14,6 +14,10 @@ import type { GridLog } from "./logs.ts";
  */
 export type LinesPerLog = 1 | 2 | 3;
 
+/**
+ * The logs to draw and their layout. Each column covers the log indexes `from` to `to`, usually a
+ * single index. A column with `isFolded` stands for omitted entries, and is drawn as "…".
+ */
 interface Grid {
   readonly logs: readonly GridLog[];
   readonly columns: readonly Column[];
@@ -21,7 +25,7 @@ interface Grid {
 }
 
 interface PlacedColumn extends Column {
-  /** The position of its left border. */
+  /** The screen x position of the column's left border. */
   readonly x: number;
 }
 
@@ -169,7 +173,10 @@ function nextIndexMarkX(
   return isRightOfBorder ? x + 1 : x;
 }
 
-/** A horizontal edge that joins the vertical borders above it and below it. */
+/**
+ * Draws a horizontal border on line `y`, with a junction character wherever it meets a vertical
+ * border from above or below.
+ */
 function drawEdge(
   canvas: Canvas,
   y: number,

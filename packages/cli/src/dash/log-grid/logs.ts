@@ -1,6 +1,9 @@
 /*
  * Builds the data for the dashboard's log grid, which shows each node's Raft log as one row. The
- * input is either node statuses or a `Scene`: the cluster state that the ring diagram draws.
+ * input is either the nodes' statuses or a `Scene`, which is the data behind the dashboard's
+ * diagram of the cluster. Statuses come with a `LogScale`, which holds what all rows share, such as
+ * the leader and the first index of each term. An entry of the kind "bare" is drawn as just its
+ * term.
  */
 import type { NodeStatus, Term } from "@quorate/wire";
 import { reportedTermAt } from "../../cluster/health/node-health.ts";
@@ -16,10 +19,10 @@ import type { Scene, SceneEntry, SceneNode } from "../diagram/scene.ts";
 export interface GridLog {
   readonly lastIndex: number;
   readonly commitIndex: number;
-  /** The entries up to this index are drawn as one block. */
+  /** The last index in the node's snapshot. The entries up to this index are drawn as one block. */
   readonly snapshotIndex: number;
   readonly snapshotTerm: Term | null;
-  /** The next entry that its leader will send to this node. */
+  /** The index of the next entry that the leader will send to this node. */
   readonly nextIndex: number | null;
   /** The node is unavailable, and this is its last known log. */
   readonly isStale: boolean;
@@ -31,9 +34,10 @@ interface LeaderLog {
   readonly term: Term;
   readonly lastIndex: number;
   /**
-   * The leader's commit index. It is omitted for logs built from statuses, because there `termAt`
-   * may return an inferred term rather than a reported one. Without it, {@link isConflict} flags
-   * only a node's uncommitted entries.
+   * The leader's commit index. {@link isConflict} needs it to flag an entry that a node has already
+   * committed. {@link logsFromStatuses} omits it, so that only uncommitted entries are flagged. The
+   * reason is that a status reports only the terms of the latest entries, and the earlier terms are
+   * merely inferred.
    */
   readonly commitIndex?: number;
   readonly termAt: (index: number) => Term | null;

@@ -50,8 +50,9 @@ export function renderAnimatedSvg(
 }
 
 /**
- * Matches text elements that are worth deduplicating. Text under 12 characters takes fewer bytes
- * than a reference to it.
+ * Matches `<text>` elements that are long enough to be worth deduplicating. Text under 12
+ * characters takes fewer bytes than a reference to it. The groups capture the x attribute, the y
+ * attribute, and the remaining attributes together with the text.
  */
 const LONG_TEXT_ELEMENT = /<text (x="\d+") (y="\d+")([^>]*>[^<]{12,})<\/text>/gu;
 
@@ -101,7 +102,7 @@ function splitIntoLayers(frames: readonly Frame[]): Layer[] {
   return [...layers.values()].toSorted((a, b) => Number(b.isBackground) - Number(a.isBackground));
 }
 
-/** A keyframe at the start, and wherever the layer appears or disappears. */
+/** Returns a layer's CSS keyframes: one at 0%, and one wherever the layer appears or disappears. */
 function keyframesOf(visibleFrames: ReadonlySet<number>, startPercents: readonly string[]): string {
   const transitionPercents = (isShown: boolean): string =>
     startPercents

@@ -1,6 +1,6 @@
 /*
- * Box-drawing, block and braille characters as SVG paths. As text they would leave gaps or drift,
- * depending on the reader's fonts.
+ * Draws box-drawing, block and braille characters as SVG paths. If they were drawn as SVG text,
+ * some fonts would leave gaps between them or misalign them.
  */
 
 /**
@@ -29,8 +29,8 @@ export interface Shape {
 }
 
 /**
- * Characters for which a horizontal run is drawn as one shape. In the path data, `W` stands for the
- * run's width.
+ * Characters whose repetitions, such as `────`, are drawn as one shape. In the path data, `W`
+ * stands for the total width.
  */
 const RUN_SHAPES: Readonly<Record<string, readonly [Pen, string]>> = {
   "─": ["light", "m0 8hW"],

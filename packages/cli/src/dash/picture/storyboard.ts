@@ -10,9 +10,9 @@ import { createPaint } from "../text/paint.ts";
 import type { Frame } from "./animation.ts";
 
 /**
- * The input for an animation of one election. It consists of the election's steps, the cluster
- * statuses that the dashboard recorded around it, and the display settings. Each recorded status is
- * called a moment.
+ * The input for an animation of one election. `election` holds the election's steps. `rewindBuffer`
+ * holds the cluster's status as the dashboard recorded it over time, with one `ClusterMoment` for
+ * each status update.
  */
 export interface StoryboardInput {
   readonly rewindBuffer: RewindBuffer;
@@ -23,7 +23,7 @@ export interface StoryboardInput {
   readonly ascii: boolean;
 }
 
-/** A shot describes one frame of the animation before it is rendered. */
+/** One frame of the animation before it is rendered: what it shows, and for how long. */
 interface Shot {
   readonly moment: ClusterMoment;
   readonly ui: Partial<UiState>;
@@ -41,9 +41,8 @@ const LAST_FRAME_EXTRA_MS = 1500;
 const NO_LEADER_FRAME_MS = 2000;
 
 /**
- * How long each step of the election is shown. A step comes with a sentence that explains it. It
- * counts as `repeated`, and needs less time to read, if an earlier sentence differs only in node
- * names and numbers.
+ * How long each step of the election is shown, together with the sentence that explains it. The
+ * shorter time, `repeated`, applies if an earlier sentence differs only in node names and numbers.
  */
 const STEP_MS = { novel: 1800, repeated: 750 } as const;
 
@@ -105,7 +104,10 @@ export function storyboard(input: StoryboardInput): { frames: Frame[]; still: nu
   return { frames, still: stillShotIndex(election, shots) };
 }
 
-/** Evenly spaced shots of the part of this period that was recorded. */
+/**
+ * Plans evenly spaced frames from `fromMs` to `toMs`. Skips the times that the recording does not
+ * cover.
+ */
 function realTimeShots(rewindBuffer: RewindBuffer, fromMs: number, toMs: number): Shot[] {
   const endMs = Math.min(toMs, (rewindBuffer.moments.at(-1)?.atMs ?? 0) + REAL_TIME_FRAME_MS);
   const shots: Shot[] = [];
@@ -158,8 +160,8 @@ function slowMotionShots(
 }
 
 /**
- * The index of the shot to use as the still image: the end of the last step in which a candidate is
- * collecting votes, or else the first shot.
+ * The index of the frame to use as the still image: the end of the last step in which a candidate
+ * is collecting votes, or else the first frame.
  */
 function stillShotIndex({ steps }: Episode, shots: readonly Shot[]): number {
   const step = steps.findLastIndex(

@@ -95,7 +95,10 @@ function textMarkup(text: string, x: number, y: number): string {
   return `<text x="${x}" y="${y}"${lengthAttribute}>${escapeMarkup(text)}</text>`;
 }
 
-/** A part of a screen that is drawn in one go: a few words, a symbol, a line or a background. */
+/**
+ * A run of terminal cells in one row that is drawn as a unit: a few words, a symbol, a box-drawing
+ * line or a background.
+ */
 export interface Piece {
   readonly row: number;
   readonly column: number;
@@ -119,7 +122,10 @@ function xtermColourToHex(colour: number): string {
 
 const ANSI_STYLE_CODE = new RegExp(String.raw`${String.fromCharCode(27)}\[([\d;]*)m`, "u");
 
-/** Symbols often come from a fallback font of another width, so each starts a new piece. */
+/**
+ * Matches a symbol, such as an arrow. Symbols are often drawn in a fallback font with a different
+ * width, so each symbol starts a new piece with its own position.
+ */
 const SYMBOL = String.raw`[\u2010-\u2BFF](?:\u200D\S|[\p{M}\p{Emoji_Modifier}])*`;
 const WORD = String.raw`(?:\u200D\S|\p{M}|[^\s\u2010-\u2BFF])+`;
 const PIECE_PATTERN = new RegExp(`${SHAPE_PATTERN}|(?:${SYMBOL}|${WORD})(?: ${WORD})*`, "gu");

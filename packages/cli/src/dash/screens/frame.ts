@@ -34,7 +34,10 @@ export interface DrawingStyle {
   readonly ascii: boolean;
 }
 
-/** Smallest screen with a table of nodes. */
+/**
+ * The smallest screen on which the table of nodes fits. A smaller screen shows a few sentences
+ * instead.
+ */
 const TABLE_MIN_SCREEN_SIZE: ScreenSize = { columns: 60, rows: 15 };
 
 const PAGES = {
@@ -81,6 +84,10 @@ function pageLines(model: ScreenModel, size: ScreenSize, paint: Paint): readonly
   return (mode === "slow" ? slowMotionPage : PAGES[page])(model, size, paint);
 }
 
+/**
+ * The page of the `nodes` tab. Shows the animated cluster diagram (`livePage`) if there is one.
+ * Otherwise shows the table of nodes, or the failed connection attempts if no node is known.
+ */
 function firstPage(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
   const { view } = model;
   if (hasLivePage(model)) return livePage(model, size, paint);

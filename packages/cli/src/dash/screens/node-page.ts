@@ -52,6 +52,10 @@ export function nodePage(
   ];
 }
 
+/**
+ * The lines about the node's roles, log, disk and process, plus one line for each fault that was
+ * injected into the node.
+ */
 function detailLines(status: NodeStatus, { timeline, nowMs }: ClusterView): string[] {
   const periods = timeline.rolePeriods.filter(({ id }) => id === status.nodeId);
   const roles = periods.map(

@@ -21,13 +21,16 @@ import {
 } from "../widgets/traffic-graphs.ts";
 import { type ScreenModel, type ScreenSize, visibleRows } from "./model.ts";
 
-/** Routine events of one kind are merged into a burst if they occur within this time of the first. */
+/**
+ * Similar routine events are shown as one line if they occur within this time of the first one.
+ * Such a group of events is called a burst.
+ */
 const BURST_WINDOW_MS = 2000;
 
 /** The rows that a table's frame and headings take. */
 const TABLE_OVERHEAD_ROWS = FRAME_ROWS + 1;
 
-/** The smallest useful panels. */
+/** The minimum heights at which the events panel and a graph are still useful. */
 const EVENTS_MIN_ROWS = FRAME_ROWS + 2;
 const GRAPH_MIN_ROWS = FRAME_ROWS + 2;
 
@@ -43,7 +46,10 @@ const COMPACT_LAYOUT = { columns: 80, tableColumns: 48, diagramRows: 12 } as con
 /** On narrow screens at least this tall, the diagram takes the full width, above the table. */
 const TALL_LAYOUT = { rows: 33, diagramRowsMax: 22 } as const;
 
-/** The first page: the diagram, nodes, logs, traffic and events, as far as they fit. */
+/**
+ * Renders the dashboard's first page. It shows as many of these panels as fit: the cluster diagram,
+ * the node table, the Raft logs, the traffic graphs and the events.
+ */
 export function nodesPage(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
   const isLarge =
     size.columns >= LARGE_LAYOUT_MIN_SIZE.columns && size.rows >= LARGE_LAYOUT_MIN_SIZE.rows;
@@ -203,7 +209,7 @@ function activityPanels(model: ScreenModel, size: ScreenSize, paint: Paint): rea
   return panel(heading, size, paint, (inner) => latestEntries(view.logScale, inner, paint));
 }
 
-/** Up to four graphs, none of them empty. */
+/** Renders up to four traffic graphs. Graphs without data are left out. */
 function trafficPanels(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
   const { traffic } = model.view;
   const isWide = size.columns >= 78;
@@ -286,7 +292,10 @@ function condenseFeed(feed: readonly FeedLine[]): readonly FeedLine[] {
   );
 }
 
-/** What the lines of one burst have in common; null if the line is never merged. */
+/**
+ * Returns the key by which similar lines are grouped into a burst. Null if the line is never
+ * merged.
+ */
 function burstKey({ kind, severity, text }: FeedLine): string | null {
   if (kind === "peerRefused") return text;
   if (kind === "peerConnected") return severity === "info" ? kind : null;

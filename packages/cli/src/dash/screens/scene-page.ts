@@ -14,7 +14,7 @@ import type { ScreenSize } from "./model.ts";
 interface NarratedScene {
   readonly scene: Scene;
   readonly sentence: string;
-  /** Why a part of the scene is missing. */
+  /** A notice that explains why some messages are missing from the scene. */
   readonly missingMessagesNotice?: string | null;
   /**
    * Decides what to show if the logs and the ring diagram of nodes do not both fit. True keeps the
@@ -63,7 +63,7 @@ export function sceneLines(
  * Draws the first of these layouts that fits, leaving `extraTextRows` free for a long sentence:
  * - the nodes arranged in a ring, with their logs underneath;
  * - the ring alone, unless `needsLogs` is set;
- * - the logs alone, with the messages on horizontal lanes beside them.
+ * - the logs alone, with the messages moving along horizontal lines (lanes) beside them.
  */
 function drawScene(
   { scene, needsLogs }: { readonly scene: Scene; readonly needsLogs: boolean },
@@ -73,7 +73,8 @@ function drawScene(
 ): readonly string[] {
   const { length } = scene.nodes;
   // Each node's log takes 2 screen lines if the logs are separated by borders, and 1 line if not.
-  // With more than five nodes, the ring is combined only with the 2-line form.
+  // With more than five nodes, the ring is shown above the logs only if there is room for 2 lines
+  // per log.
   for (const linesPerLog of length > 5 ? ([2] as const) : ([2, 1] as const)) {
     const logRows = sceneLogsHeight(scene, linesPerLog);
     if (rows - logRows < ringMinRows(scene, linesPerLog === 1)) continue;
@@ -106,8 +107,8 @@ function drawScene(
 }
 
 /**
- * The ring diagram's minimum height. In fewer rows, messages cannot be seen to travel between the
- * nodes.
+ * The ring diagram's minimum height. With fewer rows, there is no room to show messages moving
+ * between the nodes.
  */
 function ringMinRows({ nodes, partitionSides }: Scene, isCompactLayout: boolean): number {
   if (nodes.length > 3) return nodes.length <= 5 ? 13 : 20;

@@ -38,7 +38,10 @@ export function slowMotionPage(
   );
 }
 
-/** The diagram, the list of steps or both, as far as they fit. */
+/**
+ * Draws the cluster diagram, the nodes' Raft logs and the list of steps. Panels that do not fit are
+ * omitted.
+ */
 function mainPanels(playback: Playback, size: ScreenSize, paint: Paint): readonly string[] {
   const { episode, step } = playback;
   const { rows } = size;

@@ -38,9 +38,13 @@ const EXTRA_COLUMNS = {
  */
 const TABLE_TEXT_WIDTH = 88;
 
+/** The smallest height of a graph: its top and bottom borders, plus two rows of content. */
 const GRAPH_MIN_ROWS = FRAME_ROWS + 2;
 
-/** Graphs of throughput and latency, and each node's latencies and load. */
+/**
+ * Renders the dashboard's Speed page: graphs of throughput and latency, above a table of each
+ * node's latencies and load.
+ */
 export function speedPage(
   model: ScreenModel,
   { columns, rows }: ScreenSize,

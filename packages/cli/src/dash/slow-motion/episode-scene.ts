@@ -8,8 +8,9 @@ import {
 import type { Scene, SceneLink, SceneNode } from "../diagram/scene.ts";
 
 /**
- * Whether a client takes part in the episode. An episode is a replayed election or write. In its
- * messages, a null sender or receiver stands for the client.
+ * Whether a client takes part in the episode. An episode is an election or a write that is replayed
+ * step by step from the nodes' traces (their records of Raft messages and state changes). In an
+ * episode's messages, a null sender or receiver stands for the client.
  */
 export function hasClient({ steps }: Episode): boolean {
   return steps.some(({ message }) => message?.from === null || message?.to === null);
@@ -65,7 +66,8 @@ type NodeAppearance = Omit<SceneNode, "id" | "electionTimer" | "isFocused">;
 
 /**
  * How to draw a node that is down, or for which there is no trace.
- * @param isDown - whether another node has seen its process exit
+ * @param absence - the node's condition and last reported state, if known
+ * @param isDown - whether another node has seen this node's process exit
  */
 function absentNodeAppearance(
   absence: Unavailability | undefined,

@@ -16,8 +16,9 @@ import { ClusterTraces } from "../../playback/cluster-traces.ts";
 /** Time for a new leader's first entry to be committed and acknowledged by every follower. */
 const ELECTION_SETTLE_MS = 200;
 /**
- * The minimum pause between two captures. A capture is one reading of all nodes' traces. After a
- * slow capture, the pause is ten times that capture's duration.
+ * The minimum pause between two captures. A capture downloads every node's trace, which is the
+ * node's record of its recent Raft events. After a slow capture, the pause is ten times that
+ * capture's duration.
  */
 const CAPTURE_PAUSE_MIN_MS = 1000;
 /** Reads a node's entire trace: `pagesMax` is more than the number of pages that a node retains. */
@@ -33,8 +34,12 @@ export interface LiveEpisodesOptions extends TraceAccess {
   readonly refreshProcessStates?: () => Promise<void>;
 }
 
-/** One reading of the traces for an election. */
+/** One download of all nodes' traces, made to find an election in them. */
 interface Capture {
+  /**
+   * The latest period of the cluster's timeline when the capture started. Its `id` is the leader
+   * during that period, or null if there was no leader.
+   */
   readonly leaderPeriod: LeaderPeriod | undefined;
   readonly atMs: number;
   /** The addresses of the nodes that were connected when the capture started. */
@@ -59,9 +64,9 @@ export class LiveEpisodes implements EpisodeSource {
   }
 
   /**
-   * Call whenever the cluster's state changes. Reads the traces of each new election promptly,
-   * before they can be lost. A node that took part in the election may stop, and a busy node of an
-   * older release soon discards the election from its trace.
+   * Call whenever the cluster's state changes. After each election, reads the traces promptly,
+   * because the election's events can be lost in two ways. A node that took part may stop. Or a
+   * busy node that runs an older release may drop those events to make room for newer ones.
    */
   onClusterChange(): void {
     this.#resetIfClusterReplaced();
@@ -78,10 +83,14 @@ export class LiveEpisodes implements EpisodeSource {
     }
   }
 
+  /**
+   * Returns the election or write to replay for the time `atMs`, or a message that explains why
+   * there is none.
+   */
   async find(kind: Episode["kind"], atMs: number): Promise<Episode | string> {
     const { refreshProcessStates, cluster, nowMs } = this.#options;
-    // Refresh the process states now rather than at the next poll, because an episode is not
-    // updated once it is shown.
+    // Refresh the process states now rather than at the next poll. An episode uses them to say why
+    // a node was down, and is not updated once it is shown.
     if (refreshProcessStates !== undefined) await refreshProcessStates();
     this.#resetIfClusterReplaced();
     this.#store.outages.observeCluster(cluster(), nowMs());
@@ -265,8 +274,8 @@ interface TraceRange {
 }
 
 /**
- * Why a node's trace is missing. The texts are in the past tense, because they are still shown
- * after the node has returned.
+ * Why a node's trace is missing. The texts are in the past tense, because they are still shown when
+ * the node is reachable again.
  */
 const MISSING_TRACE_REASONS: Readonly<Record<Exclude<LinkState, "live">, string>> = {
   connecting: "the dashboard had no connection to the node",

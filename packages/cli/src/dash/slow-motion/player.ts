@@ -14,8 +14,8 @@ const READING_TRACES_MESSAGE = { severity: "info", text: "reading the nodes' tra
 
 /**
  * Loads and plays episodes. An episode is an election or a write, as a list of steps built from the
- * nodes' traces. The dashboard replays it in slow motion, or draws it as a diagram on the sequence
- * page.
+ * nodes' traces. The dashboard shows an episode in two ways: as a slow-motion replay (the UI mode
+ * `slow`), or as a sequence diagram on the `sequence` page.
  */
 export class Player {
   readonly #source: EpisodeSource | undefined;
@@ -39,8 +39,8 @@ export class Player {
   }
 
   /**
-   * The last episode at or before `atMs`, with similar steps merged, or a sentence that says why
-   * there is none.
+   * Returns the last episode at or before `atMs`, with similar steps merged (folded) into one. If
+   * there is no episode, returns a sentence that explains why.
    */
   async find(kind: Episode["kind"], atMs: number): Promise<Episode | string> {
     try {
@@ -167,6 +167,7 @@ export class Player {
   }
 }
 
+/** The number of steps that the episode had before similar steps were merged. */
 function unfoldedStepCount(episode: Episode): number {
   return (episode.unfolded ?? episode).steps.length;
 }

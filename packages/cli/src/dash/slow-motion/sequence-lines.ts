@@ -12,13 +12,16 @@ import {
   type SequenceStep,
 } from "./sequence.ts";
 
-/** Columns for the marker, the step's number and its time. */
+/**
+ * The width of the sequence diagram's left margin. The margin shows each step's number and time,
+ * and a "▸" at the current step.
+ */
 const GUTTER_COLUMNS = 14;
 const HEADER_ROWS = 2;
 
 /**
- * The width of a lane, which is one node's vertical strip in the sequence diagram. The smaller
- * value fits an arrow with a typical label between two neighbouring lanes.
+ * The width of a lane, which is one node's vertical strip in the sequence diagram. `preferred` is
+ * wide enough for an arrow with a typical label between two neighbouring lanes.
  */
 const LANE_COLUMNS = { preferred: 19, max: 28 } as const;
 
@@ -108,7 +111,7 @@ function lifelinesRow(layout: Layout): Row {
   return row;
 }
 
-/** The lanes' names, and their nodes' roles in `states`. */
+/** The two header rows: each lane's name, and below it the node's role according to `states`. */
 function headerRows(layout: Layout, states: Step["states"] | undefined): readonly Row[] {
   const [names, roles] = [new Row(layout.columns), new Row(layout.columns)];
   for (const [at, { id, name, isTraced, absenceText }] of layout.lanes.entries()) {
@@ -199,7 +202,8 @@ let lastDrawn: { episode: Episode; columns: number; rows: readonly (readonly Row
 
 /**
  * Draws the sequence diagram of an episode (one recorded election or write). The diagram is
- * scrolled so that the step at `currentStepIndex` is visible and marked.
+ * scrolled so that the step at `currentStepIndex` is visible and marked. In the result,
+ * `isComplete` tells whether the whole diagram fits without scrolling.
  */
 export function sequenceLines(
   episode: Episode,

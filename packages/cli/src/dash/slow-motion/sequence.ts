@@ -99,7 +99,10 @@ export function arrowText({ label, verdict }: Pick<Message, "label" | "verdict">
   return verdict === "lost" ? `${text} (lost)` : text;
 }
 
-/** The episode as numbered sentences, for pipes and screen readers. */
+/**
+ * Describes the episode in plain text, for piped output and screen readers: the title, notes on
+ * what is missing from the traces, and one numbered sentence per step.
+ */
 export function episodeSentences({ title, gaps, steps }: Episode): readonly string[] {
   return [
     title,

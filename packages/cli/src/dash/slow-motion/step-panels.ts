@@ -36,10 +36,11 @@ export function pageWithExplanation(
 }
 
 /**
- * A panel of at most `size.rows` lines that explains the current step. `episode` is the sequence of
- * steps being replayed, and its `gaps` are warnings about missing traces, which the panel also
- * shows. The panel is tall enough for the longest explanation, so that nothing moves between steps.
- * Its lower border is a progress bar.
+ * A panel of at most `size.rows` lines that explains the current step. `episode` holds the steps
+ * being replayed, which are built from events that the nodes recorded. `episode.gaps` holds
+ * warnings that some of those events are missing, and the panel shows these warnings too. The panel
+ * is tall enough for the longest explanation, so that nothing moves between steps. Its lower border
+ * is a progress bar.
  */
 function explanationPanel(
   { episode, step }: Playback,

@@ -33,8 +33,9 @@ export class CourseMenu<Story extends StorySummary> extends Page<Story> {
   }
 
   /**
-   * Quitting ends the page with exit code 0. The selection moves with the same keys that step
-   * through playback in the dashboard's slow mode.
+   * Handles a key press. `q` and Escape end the menu with exit code 0, and Enter returns the
+   * selected story. To move the selection, the menu reuses the dashboard's key bindings for
+   * stepping backward and forward through a slow-motion playback.
    */
   protected pressKey(name: string): void {
     if (name === "q" || name === "escape") this.end(0);

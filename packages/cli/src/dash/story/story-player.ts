@@ -28,9 +28,11 @@ interface PlayerOptions {
 }
 
 /**
- * Plays back a scripted Raft lesson, such as the guided tour. The lesson's recorded steps form a
- * `Film`, which the playback state holds as its `episode`. The key bindings are those of the
- * dashboard's slow-motion mode.
+ * Plays back a story, which is a scripted Raft lesson such as the guided tour. A `Film` is the
+ * recording of the story's steps, and may still grow during playback.
+ *
+ * The player reuses the key bindings and the `Playback` state of the dashboard's slow-motion mode.
+ * `Playback.episode` is the recording being played.
  */
 export class StoryPlayer extends Page<"finished" | "left"> {
   readonly #options: PlayerOptions;

@@ -33,14 +33,17 @@ export function widthOf(text: string): number {
   return width;
 }
 
-/** The width of `text` in terminal columns, ignoring its ANSI colour codes. */
+/**
+ * The width in terminal columns of painted text, which is text with ANSI colour codes. The codes
+ * take no columns.
+ */
 export function paintedWidthOf(text: string): number {
   return widthOf(text.replaceAll(COLOUR_CODE, ""));
 }
 
 /**
- * Pads or truncates "painted" text, which contains ANSI colour codes, to exactly `columns`.
- * Truncated text loses its colours.
+ * Pads or truncates text that contains ANSI colour codes to exactly `columns`. Truncated text loses
+ * its colours.
  */
 export function fitPainted(text: string, columns: number): string {
   const paddingColumns = columns - paintedWidthOf(text);
@@ -50,8 +53,8 @@ export function fitPainted(text: string, columns: number): string {
 }
 
 /**
- * Replaces control and invisible characters, because the text may come from the network. Zero-width
- * joiners within emoji and within Persian or Indic words are kept.
+ * Replaces control and invisible characters with "?", so that text from the network is safe to
+ * print on a terminal. Zero-width joiners within emoji and within Persian or Indic words are kept.
  */
 export function printable(text: string): string {
   return text.replaceAll(

@@ -2,7 +2,7 @@ import { reportSecurity } from "../../cluster/health/security-report.ts";
 import { prefixThatFits, printable, truncate, widthOf } from "./format.ts";
 import type { ClusterView, NodeRow } from "../../dash-state/select.ts";
 
-/** Rewrites the `quorate ...` commands in a text, so that this user can run them as shown. */
+/** Rewrites the `quorate ...` commands in a text, so that they can be pasted into the user's shell. */
 type CommandRewriter = (text: string) => string;
 
 /** The cluster's state as sentences, for small terminals and screen readers. */
@@ -56,8 +56,8 @@ function describeChange(row: NodeRow, rewriteCommands: CommandRewriter): readonl
 }
 
 /**
- * `texts` wrapped to `columns`, at most `rows` lines. Text without spaces, such as Chinese, wraps
- * too.
+ * Wraps each of `texts` to a width of `size.columns`, and returns the first `size.rows` lines. Text
+ * without spaces, such as Chinese, wraps too.
  */
 export function wrapWords(
   texts: readonly string[],

@@ -39,9 +39,14 @@ interface FooterItem {
  */
 function footerItems(context: KeyContext): FooterItem[] {
   let pendingKeyLabels = "";
+  /**
+   * The `timeOut` action forces an election timeout. It works only in slow mode (`quorate up
+   * --slow`), which slows Raft down so that a person can watch it.
+   */
   const hasSlowNode = context.view.rows.some(({ status }) => status !== null && isSlow(status));
-  // While the display is frozen, hide the keys that change the cluster: they are disabled, and the
-  // rewind keys need the space.
+  // The user can freeze the display and step back through earlier states. Meanwhile, hide the
+  // shortcuts that change the cluster: they are disabled, and the shortcuts for stepping need the
+  // space.
   return KEYMAP[context.ui.mode]
     .filter(({ changesCluster }) => !changesCluster || context.ui.frozenMoment === null)
     .filter(({ action }) => action !== "timeOut" || hasSlowNode)

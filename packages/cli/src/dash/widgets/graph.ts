@@ -74,7 +74,7 @@ function graphPanel(graph: Graph, size: Size, paint: Paint): readonly string[] {
   });
 }
 
-/** 0 if the graph is empty. */
+/** The highest value in any series, or 0 if the graph is empty. */
 export function maxValue({ series }: Graph): number {
   return Math.max(0, ...series.flatMap(({ values }) => values.map(Number)));
 }
@@ -158,7 +158,10 @@ function plotLines(graph: Graph, axisTop: number, { columns, rows }: Size, paint
   });
 }
 
-/** One value per column of dots. Where samples share a column, the highest wins, so peaks stay. */
+/**
+ * Returns one value per column of braille dots. If several samples fall into one column, the
+ * highest is used, so that peaks remain visible.
+ */
 function resample(
   { timesMs, spanMs }: Graph,
   values: Series["values"],

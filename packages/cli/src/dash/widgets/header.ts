@@ -6,7 +6,10 @@ import type { Paint, Tone } from "../text/paint.ts";
 /** What the header shows besides the cluster's state. */
 export interface HeaderInfo {
   readonly clusterName: string;
-  /** Time of the displayed moment while the screen is frozen. */
+  /**
+   * While the user has frozen the screen, the time of the cluster state that is displayed. Null
+   * while the screen is live.
+   */
   readonly frozenAtMs: number | null;
   /** When rewinding, which of the stored past cluster states is displayed, such as "12/40". */
   readonly rewindPosition: string;
@@ -14,8 +17,8 @@ export interface HeaderInfo {
   readonly readOnly: boolean;
   /**
    * Overrides the health, node count and leader, which normally come from the nodes' status
-   * reports. Some pages are drawn from Raft traces instead. Those pages set this field, so that the
-   * header agrees with what they show.
+   * reports. Some dashboard pages are drawn from the nodes' recorded Raft events instead. Those
+   * pages set this field, so that the header agrees with the page.
    */
   readonly state?: readonly HeaderPart[] | undefined;
 }

@@ -161,7 +161,10 @@ function clampedWidth(texts: readonly string[], min: number, max: number): numbe
 
 const TIMER_WIDTH = 6;
 
-/** What is left of the election timeout, or the leader's heartbeat interval. */
+/**
+ * Formats the TIMER cell: a bar for the time left until the election timeout or, for the leader,
+ * the heartbeat interval.
+ */
 function formatTimer(status: NodeStatus): string {
   const { electionTimerLeft, heartbeatIntervalMs } = status;
   if (electionTimerLeft !== null) {
@@ -173,6 +176,7 @@ function formatTimer(status: NodeStatus): string {
   return interval.length + 2 <= TIMER_WIDTH ? `♥ ${interval}` : `♥${interval}`;
 }
 
+/** The node's own entry in the member list that it reports. */
 function ownMember(status: NodeStatus | null): MemberStatus | undefined {
   return status?.members.find(({ id }) => id === status.nodeId);
 }

@@ -10,7 +10,10 @@ import type { Paint } from "../text/paint.ts";
 import { firstThatFits, type HeaderPart } from "./header.ts";
 import { noteLine } from "./layout.ts";
 
-/** Health, nodes up, leaders and term. */
+/**
+ * The pieces of header text that describe the cluster: its health, how many nodes are up, its
+ * leaders and the term.
+ */
 export function clusterStateParts(scene: Scene): HeaderPart[] {
   const members = membersIn(scene);
   const [leader, ...otherLeaders] = leadersIn(scene);
@@ -66,6 +69,10 @@ function membersIn({ nodes }: Scene): SceneNode[] {
   return nodes.filter((node) => node.note !== "removed");
 }
 
+/**
+ * The sets of voters that each need a majority: the old and new sets during joint consensus, and
+ * otherwise a single set.
+ */
 function votingGroups(scene: Scene): (readonly string[])[] {
   const { jointConfig = null } = scene;
   if (jointConfig !== null) return [jointConfig.old, jointConfig.new];

@@ -19,6 +19,10 @@ import { printable } from "../text/format.ts";
 import type { Paint } from "../text/paint.ts";
 import { FRAME_ROWS, panel } from "./layout.ts";
 
+/**
+ * The layout of the logs panel. The panel draws the nodes' Raft logs as a grid, with a row for each
+ * node and a box for each entry.
+ */
 interface LogsLayout {
   readonly columns: number;
   readonly rows: number;
@@ -26,8 +30,8 @@ interface LogsLayout {
   readonly linesPerLog: LinesPerLog;
   /**
    * Whether to draw each node's role, election timer and messages beside its log. Messages travel
-   * along horizontal lines, called lanes. Set when the ring diagram of the nodes is not shown above
-   * the panel.
+   * along horizontal lines, called lanes. This is true when the screen has no ring diagram (the
+   * nodes drawn in a circle) to show those details.
    */
   readonly hasMessageLanes: boolean;
 }
@@ -47,7 +51,10 @@ const MESSAGE_LANE_SIZE = { share: 0.25, maxWidth: 46 } as const;
 /** As the logs grow, the message lanes shift right in steps of this width, so that they rarely move. */
 const LANE_SHIFT_COLUMNS = 12;
 
-/** The panel's height: the frame, the grid, and a line for the count of votes or replicas. */
+/**
+ * The panel's height: the border, the grid of logs, and the tally line. The tally line shows how
+ * close an election or a log entry is to a majority.
+ */
 export function sceneLogsHeight({ nodes }: Scene, linesPerLog: LinesPerLog): number {
   return FRAME_ROWS + gridHeight(nodes.length, linesPerLog) + 1;
 }
@@ -110,8 +117,8 @@ export function sceneLogsPanel(scene: Scene, layout: LogsLayout, paint: Paint): 
 }
 
 /**
- * The line that replaces the logs panel below the ring diagram of the nodes. It shows the count of
- * votes or replicas. If there is no count, it shows the legend of the election timer bars.
+ * The line below the ring diagram when the logs panel is hidden. Normally this is the tally line.
+ * If there is nothing to tally, the line shows the legend of the election timer bars.
  */
 export function ringFooter(scene: Scene, columns: number, paint: Paint): readonly string[] {
   const tallySpans = firstFitting(tallyLineVariants(scene), columns - 2);

@@ -57,7 +57,7 @@ export function requestsGraph(traffic: Traffic): Graph {
   };
 }
 
-/** The leader's time from proposal to apply. */
+/** Commit latency: the time from when the leader proposes an entry until the leader applies it. */
 export function commitGraph(traffic: Traffic): Graph {
   const { leader } = traffic;
   return {
@@ -87,7 +87,7 @@ export function syncGraph(traffic: Traffic): Graph {
   };
 }
 
-/** The round trips from the leader to its slowest and its fastest follower. */
+/** The round-trip times between the leader and its slowest and fastest followers. */
 export function roundTripGraph(traffic: Traffic): Graph {
   const roundTripGetter =
     (pick: (...values: number[]) => number): SampleGetter =>
@@ -140,9 +140,9 @@ function plot(
 }
 
 /**
- * The text of an empty graph: `idleText`, such as "no writes". Computing a rate takes two samples.
- * Until then the text is "no samples yet", because `idleText` would wrongly suggest an idle
- * cluster.
+ * The text to show in an empty graph. A rate can be computed only from two or more samples, so the
+ * text is "no samples yet" at first. After that, an empty graph means an idle cluster, and the text
+ * is `idleText`, such as "no writes".
  */
 function emptyText({ samples }: Traffic, idleText: string): string {
   return samples.some(({ readsPerSecond }) => readsPerSecond !== null)

@@ -10,19 +10,19 @@ import {
 } from "./story-recording.ts";
 
 export interface CaptionOptions extends ClipOptions {
-  /** Replaces the title, from here on. */
+  /** A new title, shown with this caption and all later ones. */
   readonly title?: string;
   /**
-   * The text that replaces the caption as soon as a node wins an election. It must be given in
-   * advance, because the lesson's script cannot pause real nodes at that moment.
+   * The text that replaces the caption as soon as a node wins an election. The lesson must supply
+   * the text in advance, because it cannot pause real nodes at that moment to change the caption.
    */
   readonly captionAfterElection?: string;
 }
 
 /**
- * Builds a film, which is the animated version of a scripted Raft lesson (a story). While the story
- * runs, the cluster's events are recorded and cut into short animations, called clips. This class
- * pairs each clip with the current caption. Each pair is one step of the film.
+ * Builds the animation (`Film`) of a scripted Raft lesson. While the lesson runs, a
+ * `StoryRecording` records the cluster's events and turns them into short clips. This class adds
+ * each clip to the film as one step, together with the current caption.
  */
 export class FilmEditor implements Film {
   readonly name: string;
@@ -30,7 +30,7 @@ export class FilmEditor implements Film {
   isComplete = false;
   recording: StoryRecording = new StoryRecording({ ids: [] });
   #title: string;
-  /** Null while the story prepares something that the viewer need not watch. */
+  /** The current caption. Null while the lesson does setup work, which is left out of the film. */
   #caption: Caption | null = null;
   #captionOptions: CaptionOptions = {};
   #isLogsPanelShown = false;
@@ -40,7 +40,7 @@ export class FilmEditor implements Film {
     this.#title = title;
   }
 
-  /** Starts recording a new cluster. Nothing of it is shown before the next caption. */
+  /** Starts recording a new cluster. Its events are left out of the film until the next caption. */
   startRecording(options: RecordingOptions): void {
     this.recording = new StoryRecording(options);
     this.skipToNextCaption();
@@ -62,13 +62,13 @@ export class FilmEditor implements Film {
     for (const page of paginate(text)) this.#addCaptioned(this.recording.stillClip(), page);
   }
 
-  /** Ends the film with the reason why its story could not go on. */
+  /** Ends the film with a caption that explains why the lesson failed. */
   fail(reason: string): void {
     this.showCaption(reason, { title: `${this.name} has failed` });
     this.isComplete = true;
   }
 
-  /** Adds steps for the events that the recording has read since the last call. */
+  /** Adds steps to the film for the events recorded since the last call. */
   addPendingClips(): void {
     for (const clip of this.recording.takeClips(this.#captionOptions)) {
       const { captionAfterElection } = this.#captionOptions;

@@ -1,7 +1,8 @@
 /*
- * Selects the trace events that are worth animating. Dropping an event loses no state, because
- * every event carries its node's whole state. A message has a send event and a receive event, and
- * each is the other's `matchingEvent`.
+ * The CLI animates a scenario from the events that the nodes recorded. This file selects the events
+ * that are worth animating. Dropping an event loses no state, because every event carries its
+ * node's whole state. A message has a send event and a receive event, which refer to each other
+ * through `matchingEvent`.
  */
 import type { AppendEntriesReply } from "@quorate/wire";
 import { isIdleHeartbeat } from "../../dash/live/activity.ts";
@@ -40,9 +41,9 @@ export function isPreVote(event: TraceEvent): boolean {
 
 /**
  * Returns the events worth animating. A message is kept if it changes its receiver's state, or if
- * no equivalent message has been seen. Messages are equivalent if they have the same deduplication
- * key. That leaves out idle heartbeats, and the endless retries of a message that an injected fault
- * drops.
+ * it says something new. What a message says is summarized in deduplication keys, such as "stored
+ * 5". A message is new if any of its keys has not been seen on that link. This rule leaves out idle
+ * heartbeats, and the endless retries of a message that an injected fault drops.
  * @param seen - the deduplication keys seen so far; this function adds the new keys
  */
 export function selectNotable(

@@ -8,20 +8,21 @@ import type { CaptionOptions, FilmEditor } from "./film-editor.ts";
 import { addSimulation } from "./simulated-film.ts";
 
 /**
- * The delay added to every message. It is longer than a disk write, so that the followers reply
- * together and none falls a round behind.
+ * The delay added to every message. The delay is longer than a disk write, so that all followers
+ * reply at about the same time and none lags behind in the animation.
  */
 const MESSAGE_DELAY_MS = 60;
 
 /**
- * How the traces are polled until the nodes are idle. The interval spans a few message delays. The
- * nodes count as idle once a read brings no new event to animate.
+ * Each node keeps a trace: a record of its Raft inputs and outputs. The traces are polled until the
+ * nodes are idle, which means that a poll returns no new event to animate. `intervalMs` is a few
+ * times the message delay, and `readsMax` limits the number of polls.
  */
 const IDLE_POLLING = { intervalMs: 150, readsMax: 40 } as const;
 
 /**
- * Runs a scripted Raft lesson at the nodes' own speed, and records it as an animation for playback.
- * The lesson is called a story, and the animation a film. Nothing is printed.
+ * Runs a scripted Raft lesson (a `Story`) on real nodes, without printing or pausing. Builds an
+ * animation from the nodes' traces, for later playback.
  */
 export class RecordingStoryRunner extends StoryRunner {
   readonly #film: FilmEditor;
@@ -161,14 +162,14 @@ export class RecordingStoryRunner extends StoryRunner {
     if (this.isBasicRaft && !this.isSlow) await this.applyLinkFaults(delayMs);
   }
 
-  /** Brings the film up to date. */
+  /** Adds the node events, crashes and passed checks since the last call to the animation. */
   async #updateFilm(): Promise<void> {
     const film = this.#film;
     const { ids, isSimulated = false } = film.recording.options;
     if (ids.length > 0 && !isSimulated) {
-      // In slow mode, refresh the node statuses, to sample the election timers. At normal speed,
-      // keep the cached statuses: a story waits for a condition and then makes its checks, and
-      // those checks must see the same statuses that ended the wait.
+      // If the nodes run slowed down, refresh their statuses to sample the election timers. At
+      // normal speed, keep the cached statuses: a lesson waits for a condition and then makes its
+      // checks, and those checks must see the same statuses that ended the wait.
       if (this.isSlow) await this.refresh();
       await (this.isSlow ? this.#readTraces() : this.#readUntilIdle());
       film.addPendingClips();

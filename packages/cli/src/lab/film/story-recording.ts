@@ -16,14 +16,15 @@ import {
 import { isTimeout, toWaves } from "./waves.ts";
 
 /**
- * How long each wave lasts on the recording's virtual clock. A wave is a group of messages that are
- * drawn in flight together.
+ * This file turns a cluster's Raft trace into an animation. Messages that are drawn travelling at
+ * the same time form a "wave". Each wave lasts this long on the animation's virtual clock.
  */
 const WAVE_DURATION_MS = 1000;
 
 /**
- * How far the virtual clock jumps after each batch of animation steps (see `takeClips`). The
- * narration describes only recent events, so the jump keeps it from repeating the previous batch.
+ * How far the virtual clock jumps after each call of `takeClips`. The sentence that narrates a
+ * frame describes only recent events, so the jump keeps it from describing the previous call's
+ * events again.
  */
 const NARRATION_GAP_MS = 20 * WAVE_DURATION_MS;
 
@@ -41,7 +42,7 @@ const TIMER_SAMPLE_DELAY_MS = 300;
 
 type ElectionTimers = ReadonlyMap<NodeId, NodeInternals["electionTimer"]>;
 
-/** One step of the animation, without its caption. */
+/** One step of the animation. `frameAt` returns the frame to draw as `progress` goes from 0 to 1. */
 export interface Clip {
   readonly events: readonly TraceEvent[];
   readonly frameAt: (progress: number) => LiveFrame;
@@ -52,6 +53,7 @@ export interface RecordingOptions {
   readonly isSimulated?: boolean;
   /** Set if leaders commit entries of older terms by counting replicas, in violation of Raft §5.4.2. */
   readonly commitsOldTermEntries?: boolean;
+  /** Whether the cluster runs in slow mode, where timeouts are long enough for a person to watch. */
   readonly isSlow?: boolean;
   readonly showsPreVotes?: boolean;
 }
@@ -70,7 +72,10 @@ export interface ClipOptions {
 export class StoryRecording {
   readonly options: RecordingOptions;
   readonly traceTailer: TraceTailer = new TraceTailer(Date.now, { keepsWholeTrace: true });
-  /** Whether a message that has not arrived may still do so. Otherwise it is drawn as lost. */
+  /**
+   * If true, a message that has not arrived yet may still arrive later. If false, such a message is
+   * drawn as lost.
+   */
   mayDeliverLate: boolean;
   readonly #events: LiveEvent[] = [];
   readonly #consumedEventCounts = new Map<NodeId, number>();
@@ -81,8 +86,8 @@ export class StoryRecording {
   /** The current time on the virtual clock. */
   #nowMs = 0;
   /**
-   * The real time that the recording has reached. It selects which sample of the election timers is
-   * drawn.
+   * The wall-clock time up to which events have been animated. The election timers are drawn as
+   * they were at this time.
    */
   #wallMs = 0;
 
@@ -106,8 +111,8 @@ export class StoryRecording {
   }
 
   /**
-   * Consumes the events that have been read, and returns a clip for each wave with a visible
-   * change.
+   * Turns the trace events read since the last call into animation steps. Returns one clip for each
+   * wave of messages that causes a visible change.
    */
   takeClips(options: ClipOptions): Clip[] {
     const { showsHeartbeats = false } = options;
@@ -159,7 +164,10 @@ export class StoryRecording {
     ];
   }
 
-  /** Cuts these nodes off from all others. With no nodes, heals every link. */
+  /**
+   * Records a network partition between the nodes in `side` and all other nodes, and returns a clip
+   * that shows it. An empty `side` ends the partition.
+   */
   partition(side: readonly NodeId[]): Clip {
     const rest = this.options.ids.filter((id) => !side.includes(id));
     const cut = { state: "cut", delayMs: null, lossRate: 0, messagesPerSecond: null } as const;
@@ -199,7 +207,10 @@ export class StoryRecording {
     };
   }
 
-  /** The nodes as they are now, without messages. */
+  /**
+   * Returns a motionless clip that shows the nodes' current state and no messages. `sentence` is
+   * its narration.
+   */
   stillClip(sentence = ""): Clip {
     const frame = withoutMessages(this.#createRenderer()(0, this.#wallMs), sentence);
     return { events: [], frameAt: () => frame };
@@ -221,7 +232,7 @@ export class StoryRecording {
     const pendingByNode = [...this.traceTailer.eventsByNode].map(
       ([id, nodeEvents]) => [id, nodeEvents.slice(this.#consumedEventCounts.get(id))] as const,
     );
-    // All nodes share this machine's clock.
+    // Pass no clock offsets, because all nodes share this machine's clock.
     return causalOrder(new Map(pendingByNode), []).order;
   }
 
@@ -327,9 +338,9 @@ function sceneFingerprint({ nodes }: Scene): string {
       internals?.log.filter(
         ({ commandText, kind }) => commandText !== null || kind === "joint" || kind === "new",
       ),
-      // An entry of kind "bare" is drawn as just its term, so compare only the term. When a
-      // follower learns that such an entry is committed, the narration says nothing, so no
-      // animation step is needed.
+      // For an entry of kind "bare", the diagram shows the term but no content. Compare only the
+      // term, so that a follower marking such an entry as committed adds no animation step. The
+      // narration would have nothing to say about that step.
       internals?.log.filter(({ kind }) => kind === "bare").map((entry) => entry.term),
     ]),
   );

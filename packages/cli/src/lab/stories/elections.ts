@@ -13,9 +13,9 @@ import {
 } from "./shared-steps.ts";
 
 /**
- * A scripted scenario that forces a tied election. It controls the order of the votes with gates.
- * `lab.gate` closes a gate, which drops or delays a node's matching messages. It returns a function
- * that opens the gate again.
+ * A scripted scenario that forces a tied election by controlling the order of messages. `lab.gate`
+ * installs a message filter, called a gate, on a node. The gate drops matching messages, or delays
+ * them if the action is `hold`. `lab.gate` returns a function that removes the gate.
  */
 export const splitVote: Story = {
   name: "split-vote",

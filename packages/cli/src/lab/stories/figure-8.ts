@@ -19,10 +19,14 @@ function nodesWithEntry2(lab: StoryRunner, term: number): string {
     .join(" ");
 }
 
+/**
+ * Sets up step (a) of Figure 8. The `runStep` functions only drive the cluster, while the `play`
+ * functions also narrate.
+ */
 function runStepA(lab: StoryRunner): Promise<void> {
-  // Step (c) must deliver entry 2 but not entry 3. `lab.gate` can only drop whole messages, so the
-  // two entries must travel separately. `largeIndex` makes entry 2 so large that it fills an
-  // AppendEntries by itself.
+  // Step (c) must deliver entry 2 but not entry 3. `lab.gate` makes a node drop the messages that
+  // match a filter. It cannot drop part of a message, so the two entries must travel separately.
+  // `largeIndex` makes entry 2 so large that it fills an AppendEntries by itself.
   const entryTermsByNode = [[1, 2], [1, 2], [1], [1], [1]];
   return lab.begin({
     voters: 5,

@@ -22,6 +22,7 @@ const NEW_VOTERS = "n1 n2 n4";
 
 const SPLIT_BRAIN_NOTE = "Otherwise each could elect its own leader and commit different writes.";
 
+/** A request to replace voter n3 with n4, ready to be sent to a running cluster. */
 interface PreparedChange {
   readonly client: QuorateClient;
   /** The log index that the joint configuration (C_old,new) will get. C_new comes after that entry. */
@@ -29,6 +30,13 @@ interface PreparedChange {
   readonly requestChange: () => Promise<string>;
 }
 
+/**
+ * Starts three voters and adds n4 as a learner.
+ * 
+ * The scripted demos in this file narrate each step twice: `lab.say` writes the text output, and
+ * `lab.caption` writes the caption in the animated view. `lab.gate` intercepts a node's matching
+ * messages, to block them or to crash the node.
+ */
 async function prepareChange(lab: StoryRunner): Promise<PreparedChange> {
   const client = await startIdleCluster(lab, { voters: 3, spares: 1 });
   await lab.skipToNextCaption();
@@ -166,7 +174,8 @@ const CRASH_POINTS: readonly CrashPoint[] = [
       await lab.caption(
         "Every node has C_old,new. We now let the replies reach n1, which crashes just before it can announce the commit. Its row shows its state before those replies.",
       );
-      // Ignore errors: the released replies make n1 crash, possibly before it confirms the release.
+      // Ignore errors: n1 crashes once it processes the delayed replies, possibly before it has
+      // answered this call.
       await outcomeOf(releaseReplies());
       await untilCrashed(lab, "n1");
     },

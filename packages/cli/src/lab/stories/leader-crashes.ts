@@ -15,7 +15,10 @@ import {
   winElection,
 } from "./shared-steps.ts";
 
-/** A point in the processing of the write x=2 at which the leader crashes. */
+/**
+ * A story (a narrated Raft demonstration on real nodes) in which the leader, n1, crashes while a
+ * client writes x=2. The scenarios differ in how far the write gets before the crash.
+ */
 interface CrashScenario extends Omit<Story, "name" | "play"> {
   /** Tells the viewer how far the write will get. */
   readonly caption: string;
@@ -23,8 +26,11 @@ interface CrashScenario extends Omit<Story, "name" | "play"> {
   /** Whether the crashed leader's entry survives. */
   readonly entrySurvives: boolean;
   /**
-   * Sends the write and crashes n1. To control how far the write gets, it first calls `lab.gate`,
-   * which intercepts a node's matching messages. `index` is the log index that the write will have.
+   * Sends the write and crashes n1. `index` is the log index that the write will have.
+   *
+   * To control how far the write gets, each scenario first calls `lab.gate`, which intercepts
+   * matching messages at a node. By default, it drops messages that the node sends. With
+   * `direction: "from"`, it intercepts messages that the node receives.
    */
   crashLeader(lab: StoryRunner, index: LogIndex, sendWrite: () => void): Promise<void>;
 }

@@ -23,8 +23,10 @@ import {
 const RECOVERY_TIMEOUT_MS = 30_000;
 
 /**
- * A narrated demo of `quorate recover`. The recovery starts a new lineage: a cluster history with a
- * new id, which members and clients can tell from the old history.
+ * A narrated demo of `quorate recover`. Two of three nodes are lost, and the survivor bootstraps
+ * the cluster again from its own log. The recovered cluster's history gets a new id, so that
+ * members and clients can tell it from the old history. The narration calls each history a
+ * "lineage".
  */
 export const lostQuorum: Story = {
   name: "lost-quorum",

@@ -14,6 +14,12 @@ import {
   votersSeenBy,
 } from "./shared-steps.ts";
 
+/**
+ * Like every story, this is a scripted demonstration that is shown either as text or as an
+ * animation. `lab.say` narrates the text, and `lab.caption` narrates the animation. `lab.gate`
+ * blocks matching messages until the function that it returns is called. `lab.cutOff` isolates the
+ * given nodes, or heals the network if given none.
+ */
 export const naiveChange: Story = {
   name: "naive-change",
   question: "Why not switch to the new members in one step?",
@@ -59,8 +65,8 @@ export const naiveChange: Story = {
       "Now the same steps WITH joint consensus. The entry lists both the old and the new voters, so n1 also needs 2 of the 3 old. (n1 has not heard from a leader since it restarted, so it does not know what is committed.)",
     );
     await lab.showLogs(withJointConsensus, "simulated");
-    // This story can be shown as text or as an animation. The next check mentions a client that the
-    // animation does not draw, so the animation skips the check.
+    // The next check mentions a client that the animation does not draw, so leave the check out of
+    // the animation. The text version still shows the check.
     await lab.skipToNextCaption();
     lab.check(
       "n2 is the only leader: n1 is not elected, so it never accepts its client's x=1",

@@ -16,8 +16,10 @@ const LONG_TIMEOUT_NOTE =
   "(A leader that loses contact with a majority normally steps down quickly. We gave n1 a ten-minute timeout so that you can watch.)";
 
 /**
- * Partitions a five-node cluster so that its leader, n1, is in the minority. Each story in this
- * file is narrated twice: with `say` for text output, and with `caption` for the animated view.
+ * Partitions a five-node cluster so that its leader, n1, is in the minority.
+ *
+ * A story is a scripted demonstration that `quorate lab` runs. `lab.say` narrates the story in text
+ * output, and `lab.caption` narrates it in the animated view.
  */
 async function partitionLeaderIntoMinority(lab: StoryRunner): Promise<void> {
   lab.say(
@@ -31,8 +33,8 @@ async function partitionLeaderIntoMinority(lab: StoryRunner): Promise<void> {
 }
 
 /**
- * Lets the majority elect a second leader, then heals the partition by calling `cutOff` without
- * nodes.
+ * Lets the majority elect a second leader, then heals the partition. (`lab.cutOff()` with no
+ * arguments reconnects all nodes.)
  */
 async function electAndHeal(lab: StoryRunner): Promise<void> {
   lab.say(

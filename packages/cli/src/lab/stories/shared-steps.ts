@@ -36,8 +36,9 @@ export async function startIdleCluster(
   if (initialLeader !== leader) await transferLeadership(lab, initialLeader, leader);
   const client = lab.client(leader);
   await client.put("x", "1");
-  // After writes, the leader appends a maintenance entry. Wait for that entry, because stories
-  // filter messages by log index, and so must know which index the next write will get.
+  // After client writes, the leader appends a bookkeeping entry of its own (kind `maintain`). Wait
+  // for that entry, so that the index of the next write is predictable. Stories need that index to
+  // intercept the right messages.
   await lab.poll("the log stops growing", async () => {
     await lab.untilCaughtUp(leader);
     return lab.node(leader).entries.at(-1)?.kind === "maintain";

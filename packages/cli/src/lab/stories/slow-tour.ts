@@ -5,8 +5,9 @@ import { tour } from "./partitions.ts";
 import { logHasPut, formatLeaderIds, outcomeOf } from "./shared-steps.ts";
 
 /**
- * The animated version of `quorate tour`, a guided introduction to Raft. Its nodes run in slow
- * mode, and their elections are triggered by real random timeouts.
+ * The animated version of `quorate tour`, a guided introduction to Raft. The nodes' timers and
+ * messages are slowed down so that the user can follow them. Elections are triggered by real random
+ * timeouts.
  */
 export const slowTour: Story = {
   ...tour,
@@ -98,7 +99,8 @@ async function splitBrain(lab: StoryRunner): Promise<void> {
   await abandonedWrite;
   if (!oldLeaderHasWrite()) {
     // The old leader stopped accepting writes before x=3 arrived. That can happen on a busy
-    // machine, or if the user suspends the tour with Ctrl-Z. Start over.
+    // machine, or if the user suspends the tour with Ctrl-Z. Heal the network, by calling `cutOff`
+    // with no nodes, and start over.
     await lab.cutOff();
     return await splitBrain(lab);
   }

@@ -22,6 +22,10 @@ async function writeKeysUntil(
   });
 }
 
+/**
+ * A scripted lesson that runs on a real cluster. `lab.say` narrates its text version, and
+ * `lab.caption` narrates its animated version.
+ */
 export const compaction: Story = {
   name: "compaction",
   question: "Why does the log not grow forever?",
@@ -37,9 +41,9 @@ export const compaction: Story = {
     await lab.caption(
       "These nodes take a snapshot after 32 KiB of log, and a client now writes that much. Each node then saves its keys and values by itself: no message is needed.",
     );
-    // When recorded as an animation, this story runs on simplified Raft without pre-votes
-    // (`isBasicRaft`). In that case, trigger the first snapshot with a single large write, so that
-    // the viewer can watch the snapshot being taken.
+    // In the animated version, trigger the first snapshot with a single large write, so that the
+    // viewer can watch the snapshot being taken. `isBasicRaft` (elections without pre-votes) is
+    // true only in that version.
     if (lab.isBasicRaft) {
       await client.put("big", FILLER_VALUE.repeat(9));
       await lab.until("all nodes have a snapshot", () =>

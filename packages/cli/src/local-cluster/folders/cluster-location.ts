@@ -18,7 +18,10 @@ export interface ClusterLocation {
   readonly kind: "own" | "copy" | "unclear";
   /** The path of the other folder that holds the same cluster. Null if `kind` is `own`. */
   readonly originalPath: string | null;
-  /** Whether the nodes are in the cluster's own folder, rather than one chosen with `up --dir`. */
+  /**
+   * Whether the nodes' data is in the cluster's folder, rather than in a folder chosen with `up
+   * --dir`.
+   */
   readonly isDataInClusterFolder: boolean;
   /**
    * Whether `cluster.json` records this location. If not, the folder was moved, or an older version
@@ -54,7 +57,8 @@ interface Candidate {
 }
 
 /**
- * A folder fingerprint that survives a rename but not a copy. Null if the folder does not exist.
+ * Identifies a folder by its inode and creation time. A renamed folder keeps its fingerprint, and a
+ * copy gets a new one. Null if the folder does not exist.
  */
 export function folderFingerprint(folder: string): string | null {
   const found = withFileErrorsOrNull(folder, "accessed", () => statSync(folder, { bigint: true }));
@@ -83,7 +87,10 @@ function isAccessible(path: string): boolean {
   }
 }
 
-/** The name that a cluster was created with, taken from its id: `demo-0f3a…`. */
+/**
+ * The name that a cluster was created with, taken from its id. For the id `demo-0f3a…`, the name is
+ * `demo`.
+ */
 export function originalName(stored: StoredCluster): string {
   return stored.clusterId.replace(/-[0-9a-f]{12}$/u, "");
 }
@@ -151,7 +158,10 @@ function findSiblings(stateRoot: string, self: Candidate): Candidate[] {
   });
 }
 
-/** Picks the original by the strongest available evidence. Null if there is none. */
+/**
+ * Picks the original: the folder whose path matches its `cluster.json`, or else whose fingerprint
+ * matches, or else whose name matches. Null if nothing matches.
+ */
 function pickOriginal(candidates: readonly Candidate[]): Candidate | null {
   const isAtRecordedPath = ({ folder, recordedPath }: Candidate): boolean =>
     isSameFolder(folder, recordedPath);

@@ -56,8 +56,8 @@ function highestGeneration(directory: string, name: string): LockGeneration {
     if (number === undefined) return { number: 0, holder: null };
     try {
       const path = join(directory, `${name}.${number}`);
-      // An empty file is a released lock. Test the size before reading, because a file left by a
-      // command under sudo may be unreadable.
+      // An empty file is a released lock. Check the size before reading: if a command run with sudo
+      // created the file, this user may not be allowed to read it.
       if (statSync(path).size === 0) return { number, holder: null };
       return { number, holder: parseHolder(readFileSync(path, "utf8")) };
     } catch (error) {

@@ -14,8 +14,8 @@ import { realPathOf, removeIfEmpty } from "./state-directory.ts";
 import type { ClusterFile } from "./stored-cluster.ts";
 
 /**
- * The entries that this program creates in a cluster's folder, apart from `nodes` and
- * `cluster.json`, which are deleted separately.
+ * Matches the files and subfolders that the CLI creates in a cluster's folder, apart from `nodes`
+ * and `cluster.json`, which are deleted separately.
  */
 const MANAGED_CLUSTER_ENTRIES = /^(?:verify|cluster\.json\.\d+\.tmp)$/u;
 
@@ -23,7 +23,10 @@ function remove(path: string): void {
   withFileErrors(path, "deleted", () => rmSync(path, { recursive: true, force: true }));
 }
 
-/** The names that this program creates in a folder. All other files are left alone. */
+/**
+ * The files and subfolders that Quorate creates in a folder, and may therefore delete. All other
+ * files are left alone.
+ */
 interface ManagedFiles {
   readonly filePattern: RegExp;
   readonly subfolders: Pick<ReadonlyMap<string, ManagedFiles>, "get">;
@@ -91,9 +94,9 @@ function removeManagedFiles(path: string, managed: ManagedFiles, followsLinks: b
 }
 
 /**
- * Whether deletion may follow symlinks. That is safe only if the cluster folder is known not to be
- * a copy made by the user, because the symlinks in a copy still point to the original cluster's
- * data.
+ * Whether deletion may follow symlinks. If the user has copied a cluster's folder, the symlinks in
+ * the copy still point to the original cluster's data. So symlinks are followed only if the folder
+ * is the original (`kind` is `own`), as confirmed against the path recorded in `cluster.json`.
  */
 function mayFollowLinks({ kind, isRecordedPathChecked }: ClusterLocation): boolean {
   return kind === "own" && isRecordedPathChecked;
@@ -134,11 +137,12 @@ export function deleteNode(cluster: ClusterFile, location: ClusterLocation, id: 
 }
 
 /**
- * Deletes a cluster whose processes have exited. `cluster.json` goes last, so an interrupted
+ * Deletes a cluster whose processes have exited. `cluster.json` is deleted last, so an interrupted
  * deletion can be repeated. If this folder might be a copy, data outside it is kept, because that
- * data would belong to the original cluster. Returns the paths that were kept because they are not
- * provably the cluster's.
- * @throws CommandError `failed` if something cannot be read, before anything is deleted.
+ * data would belong to the original cluster. Returns the paths that were kept because they might
+ * not belong to this cluster.
+ * @throws CommandError `failed` if something cannot be read. That is checked before anything is
+ * deleted.
  */
 export function deleteCluster(
   folder: string,

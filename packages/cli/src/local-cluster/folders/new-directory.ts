@@ -8,7 +8,10 @@ import { isUsedNodeFolder } from "./node-data.ts";
 import { listFolder } from "./node-folder.ts";
 import { makePrivateDirectory, realPathOf, removeIfEmpty } from "./state-directory.ts";
 
-/** Resolves the `--dir` argument to an absolute path. @throws CommandError `usage`. */
+/**
+ * Resolves the `--dir` argument to an absolute path. Throws a usage error if the argument is not a
+ * valid folder name.
+ */
 export function directoryArgument(text: string): string {
   // Reject control characters, because paths are shown in tables with one line per node.
   if (text.trim() !== "" && !/\p{Cc}/u.test(text)) return resolve(expandTilde(text));
@@ -37,8 +40,9 @@ function isWithin(path: string, folder: string): boolean {
 }
 
 /**
- * Rejects a folder that belongs to another cluster or to a node, or is inside `stateRoot`, the
- * directory of all local clusters.
+ * Throws if `directory`, the place chosen for a new cluster's nodes, belongs to another cluster or
+ * to a node. `stateRoot` holds one folder per local cluster. Within `stateRoot`, only the new
+ * cluster's own folder, `clusterFolder`, may be used.
  */
 function rejectUsedFolder(stateRoot: string, clusterFolder: string, directory: string): void {
   const existingAncestor = realAncestorOf(directory);
@@ -70,9 +74,10 @@ function rejectUsedFolder(stateRoot: string, clusterFolder: string, directory: s
 }
 
 /**
- * Creates the folder "nodes" for a new cluster in `directory`, which must not be in use by another
- * cluster. Returns a function that undoes this.
- * @throws CommandError `localConflict` or `failed`, leaving nothing behind.
+ * Creates the folder "nodes" for a new cluster in `directory`. Returns a function that removes the
+ * created folders again.
+ * @throws CommandError with the code `localConflict` if `directory` is in use, or `failed` if it
+ * cannot be written. No new folder is left behind.
  */
 export function makeNodesFolder(
   stateRoot: string,

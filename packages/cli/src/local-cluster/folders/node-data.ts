@@ -9,8 +9,8 @@ import { realPathOf } from "./state-directory.ts";
 import type { ClusterFile, LocalNode } from "./stored-cluster.ts";
 
 /**
- * File names that do not count as data. `lost+found` comes with a new volume, `lock` is left by an
- * exited process, and `raft.db.bootstrap-*` by an interrupted bootstrap.
+ * File names that do not count as data. A newly formatted volume contains `lost+found`. An exited
+ * process leaves `lock` behind, and an interrupted bootstrap leaves `raft.db.bootstrap-*`.
  */
 const NON_DATA_NAMES = /^(?:lost\+found|lock|raft\.db\.bootstrap-.*)$/u;
 
@@ -82,7 +82,10 @@ export function supersededDataError(id: NodeId, dataDirectory: string): CommandE
   });
 }
 
-/** If the data of every node is gone, it was probably moved, or its disk is not mounted. */
+/**
+ * The error for a cluster in which no node has data. The data was probably moved, or its disk is
+ * not mounted.
+ */
 function allDataMissingError(cluster: ClusterFile): CommandError {
   const { name, directory } = cluster;
   const problem = realPathOf(directory) === null ? "does not exist" : "contains none of its nodes";
@@ -97,7 +100,7 @@ function allDataMissingError(cluster: ClusterFile): CommandError {
 }
 
 /**
- * How many nodes have initialized their data directory as members. Any of them may hold
+ * Counts the nodes whose data directory contains a Raft database. Any of these nodes may hold
  * acknowledged writes.
  */
 export function countInitializedNodes({ directory, nodes }: ClusterFile): number {

@@ -19,7 +19,7 @@ export const LOG_FILE_MAX_BYTES: number = 8 * 1024 * 1024;
 
 const NEWLINE = 0x0a;
 
-/** Read size, so that a log of any size takes little memory. */
+/** Logs are read in chunks of this size, so that even a large log takes little memory. */
 const CHUNK_BYTES = 256 * 1024;
 
 /**
@@ -136,7 +136,8 @@ export class LogTailer {
   }
 
   /**
-   * Finishes the file that was rotated away. If it was rotated twice, its remaining lines are lost.
+   * Reads the remaining lines of the file that a rotation has renamed. If the log was rotated twice
+   * since the last read, those lines are lost.
    */
   #readRestOfRotated(onLine: (line: string) => void): void {
     const rotated = new LogFile(rotatedPath(this.#path));

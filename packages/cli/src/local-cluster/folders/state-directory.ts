@@ -26,7 +26,10 @@ import {
 import { passwdHome } from "../../shell/passwd-home.ts";
 import { canonicalName } from "./canonical-name.ts";
 
-/** The folder that holds this user's local clusters, one subfolder each (XDG base directories). */
+/**
+ * The folder that holds this user's local clusters, one subfolder each. Its location follows the
+ * XDG Base Directory specification.
+ */
 export function resolveStateRoot(environment: Environment): string {
   const stateHome = environment["XDG_STATE_HOME"] ?? "";
   const home = environment["HOME"] ?? "";
@@ -42,9 +45,10 @@ export function realPathOf(path: string): string | null {
 }
 
 /**
- * The sorted names of all clusters. If symlinks give a cluster several names, only its canonical
- * name is listed.
- * @throws CommandError `failed` if `stateRoot` is unreadable, which must not count as empty.
+ * The sorted names of all clusters. A cluster that has several names through symlinks is listed
+ * only once.
+ * @throws CommandError `failed` if `stateRoot` is unreadable. An empty list would wrongly suggest
+ * that there are no clusters.
  */
 export function listClusterNames(stateRoot: string): string[] {
   return listStateRoot(stateRoot)

@@ -33,8 +33,9 @@ export function caPathOf(keyPath: string): string {
 }
 
 /**
- * The offsets from a node's main port to its side ports, which serve HTTP and etcd's API. If an
- * offset is absent, no node has that port.
+ * Besides its main port, a node may listen on two side ports: one for HTTP and one for etcd's API.
+ * Each side port is the main port plus one of these offsets. If an offset is absent, no node has
+ * that side port.
  */
 export interface PortOffsets {
   /** For metrics and probes. */
@@ -46,7 +47,10 @@ export interface PortOffsets {
 export type SidePort = keyof PortOffsets;
 export const SIDE_PORTS: readonly SidePort[] = ["httpPortOffset", "etcdPortOffset"];
 
-/** Null if the node has no such port. */
+/**
+ * A node's HTTP port or etcd API port, as chosen by `offsetName`. Null if the node has no such
+ * port.
+ */
 export function sidePortOf(
   offsets: PortOffsets,
   { port }: Pick<LocalNode, "port">,
@@ -115,8 +119,8 @@ export interface ClusterFile extends PortOffsets {
    */
   readonly restoreFrom?: string | undefined;
   /**
-   * The `--to` or `--to-rev` flag of the unfinished `up --from`. Set only for a point-in-time
-   * restore from an archive.
+   * The target of an unfinished point-in-time restore: the `--to` or `--to-rev` flag that was given
+   * to `quorate up --from`. Set only when restoring from an archive.
    */
   readonly restorePoint?: string | undefined;
 }

@@ -38,10 +38,11 @@ interface ModuleProblem {
 
 /**
  * Chooses the most thorough check of an application module that is still safe for the running
- * nodes. Running the module creates an extra instance of the application. That is harmless if the
- * cluster has several nodes, because several instances already share this machine. With a single
- * node, an extra instance might reset a file that the node is using.
- * @param newId The node that the command will create, if any. No files are in use under that name.
+ * nodes. Running the module creates an extra instance of the application. If the local cluster has
+ * several nodes, the module already copes with several instances on this machine, so one more is
+ * harmless. With a single node, an extra instance might reset a file that the node is using.
+ * @param newId The name of the node that the command will create, if any. No files are in use under
+ * that name.
  */
 export function safeAppCheckDepth(nodes: readonly LocalNodeReport[], newId?: string): CheckDepth {
   if (nodes.every(({ state }) => state === "down")) return "run";
@@ -105,6 +106,7 @@ async function loadModuleInChild(
   nodeName: string,
   nodeJsFlags: readonly string[] = [],
 ): Promise<ModuleProblem | null> {
+  /** `#lab` resolves to the program that implements the `check-app` subcommand. */
   const program = fileURLToPath(import.meta.resolve("#lab"));
   // Like each node, the check has a working directory of its own.
   const cwd = withFileErrors(tmpdir(), "written", () =>

@@ -63,7 +63,10 @@ const PARENT_WATCHDOG = `data:text/javascript,
     process.on("disconnect", end).channel.unref();
   }`;
 
-/** The command of a daemon that exits with this process. It needs an IPC channel. */
+/**
+ * The command line that starts a daemon which exits when this process does. Spawn the daemon with
+ * an IPC channel, because the daemon detects the exit by that channel closing.
+ */
 export function childDaemonProgram(): string[] {
   return [process.execPath, "--import", PARENT_WATCHDOG, ...nodejsArgumentsForDaemon()];
 }

@@ -49,8 +49,8 @@ export interface LocalNodeReport {
    */
   readonly failedStartDataDirectory?: string | null;
   /**
-   * A problem with the node's folder: it is unreadable, or belongs to a duplicate of another
-   * cluster's folder. Null if there is none.
+   * A problem with the node's folder, or null if there is none. Either the folder is unreadable, or
+   * the cluster folder that contains it is a duplicate of another one.
    */
   readonly folderProblem: string | null;
   readonly dataDirectory: string;
@@ -116,6 +116,10 @@ export function reportNode(
     const folderProblem = location.kind === "own" ? null : describeCopy(location);
     const dataReplaced = isDataSuperseded(dataDirectory);
     const processReport = reportProcess(run, location, folder);
+    /**
+     * A null `bootId` means that the process never completed a handshake. A null `lastExit` means
+     * that no command stopped the process.
+     */
     const hasStartFailed =
       processReport.state === "down" && run?.bootId === null && run.lastExit === null;
     const failedStartDataDirectory = hasStartFailed ? dataDirectory : null;

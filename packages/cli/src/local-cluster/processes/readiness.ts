@@ -9,7 +9,10 @@ import { readStartProgress } from "./start-progress.ts";
 
 /** How to wait for a node that was started. */
 export interface StartWaitOptions extends ProgressLimits {
-  /** Whether to stop waiting, and leave the node running, once it reports a slow start. */
+  /**
+   * Whether to stop waiting, and leave the node running, if its startup is slow. A node reports its
+   * progress only during a slow startup, so the first progress report ends the wait.
+   */
   readonly detachIfSlow: boolean;
   readonly signal: AbortSignal;
 }
@@ -25,10 +28,11 @@ interface StartingNode {
 }
 
 /**
- * Waits for a starting node to reply, for as long as it makes progress. Returns null if
- * `detachIfSlow` ended the wait.
+ * Waits for a starting node to reply to a handshake. The node counts as stalled if its progress
+ * counter, `progress.moves`, stops changing. Returns null if `detachIfSlow` ended the wait.
  *
- * @throws UnfinishedStartError if it stalls or the timeout expires. The process keeps running.
+ * @throws UnfinishedStartError if the node stalls or the timeout expires. The process keeps
+ * running.
  * @throws CommandError if the process exits.
  */
 export async function waitUntilReady(
@@ -75,7 +79,10 @@ export async function waitUntilReady(
   }
 }
 
-/** Returns `: it is at 43 %`, or an empty string if the node has reported no progress. */
+/**
+ * The ending of an error message that shows the startup progress, such as `: it is at 43 %`. Empty
+ * if the node has reported no progress.
+ */
 function progressSuffix(node: LocalNodeReport): string {
   const progress = readStartProgress(node);
   return progress === null ? "" : `: it is at ${progress.percent} %`;

@@ -11,7 +11,7 @@ export interface StartProgress {
   readonly percent: number;
   /** The current step, such as `loading its snapshot`. */
   readonly doing: string;
-  /** A counter that changes whenever the node makes progress. */
+  /** A counter of the work done so far. A change in the counter shows that the node is not stuck. */
   readonly moves: number;
 }
 
@@ -53,9 +53,11 @@ function isProgressOfProcess(reported: unknown, pid: number): reported is StartP
 }
 
 /**
- * The startup progress of a node that refuses connections, or null if it is not starting.
- * `reported` is the result of {@link readStartProgress}. Without a report, a running process counts
- * as 0 % started until it first answers a handshake. `run.bootId` is null until then.
+ * The startup progress of a node that refuses connections, or null if the node is not starting.
+ * `reported` is the result of {@link readStartProgress}.
+ *
+ * A new process may not have reported any progress yet. Its progress counts as 0 % until it answers
+ * its first handshake, which is when `latestRun.bootId` is set.
  */
 export function inferStartProgress(
   {

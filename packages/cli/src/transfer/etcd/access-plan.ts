@@ -21,7 +21,7 @@ export interface AccessPlan {
   readonly roles: readonly (readonly AuthChange[])[];
   /** The changes that create the new users, as one list per user. */
   readonly users: readonly (readonly AuthChange[])[];
-  /** What is left out, and why. */
+  /** Messages for the user that say which roles and users are skipped, and why. */
   readonly notes: readonly string[];
 }
 
@@ -48,6 +48,7 @@ function convertPermission({ permType, key, rangeEnd }: etcd.Permission): KeyPer
   return type === undefined || isEmpty ? [] : [{ type, key: startKey, rangeEnd }];
 }
 
+/** Whether `rangeEnd` is a single zero byte, which in etcd means that the range has no upper bound. */
 function isOpenEnd(rangeEnd: Uint8Array): boolean {
   return rangeEnd.length === 1 && rangeEnd[0] === 0;
 }
@@ -57,6 +58,7 @@ function keysOf({ key, rangeEnd }: KeyPermission): Keys {
   return isOpenEnd(rangeEnd) ? { from: key } : { from: key, to: rangeEnd };
 }
 
+/** Encodes permissions as a string, so that two lists can be compared regardless of their order. */
 function fingerprint(permissions: readonly KeyPermission[]): string {
   const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
   return permissions

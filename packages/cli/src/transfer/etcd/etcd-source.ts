@@ -16,8 +16,8 @@ export interface SourceSettings {
 
 const RESPONSE_MAX_BYTES = 32 * 1024 * 1024;
 /**
- * The timeout of one call to one member. It is long because a page of a large store can take
- * seconds, but finite so that a hung member cannot stall the import.
+ * The timeout of one call to one member. It is long because reading one page of keys from a large
+ * store can take seconds. It is finite so that a hung member cannot stall the import.
  */
 const ATTEMPT_TIMEOUT_MS = 30_000;
 const RETRY_DELAY_MS = 100;

@@ -9,8 +9,12 @@ import { PARTITION_SHAPES, partitionOf } from "./partition-shapes.ts";
 import { Rotation } from "./rotation.ts";
 import { scaleIfSlow } from "../../connection/connection-settings.ts";
 
-/** An injected partition expires by itself after this time. A run normally heals it much sooner. */
+/**
+ * An injected partition expires automatically after this time. The test normally heals it much
+ * sooner.
+ */
 const PARTITION_TTL_MS = 60_000;
+/** How long to wait for the nodes' statuses to show that the partition has taken effect. */
 const PROOF_TIMEOUT_MS = 3_000;
 const POLL_MS = 20;
 const HEAL_ATTEMPTS = 20;
@@ -31,6 +35,10 @@ export class PartitionFault implements FaultKind {
     return allowsNetworkFaults || "not all of its nodes were started with --allow-faults";
   }
 
+  /**
+   * Cuts network links. The result is `happened` if the partition was seen to take effect, and
+   * `missed` if it could not be injected or had no visible effect.
+   */
   async inject(context: FaultContext): Promise<FaultEvent> {
     const { target, random } = context;
     const leader = target.monitor.report().leader?.id ?? null;
@@ -61,8 +69,9 @@ export class PartitionFault implements FaultKind {
   }
 
   /**
-   * Picks the next partition shape that is possible with this many nodes. The loop ends, because
-   * isolating the leader is always possible.
+   * Picks the next shape (the pattern of links to cut) that is possible with this many nodes.
+   * `cluster.dice` is the random number generator. The loop ends, because isolating the leader is
+   * always possible.
    */
   #chooseShape(cluster: ClusterToPartition): { shape: PartitionShape; cuts: readonly LinkCut[] } {
     for (;;) {
@@ -88,8 +97,10 @@ export class PartitionFault implements FaultKind {
 }
 
 /**
- * Waits for proof of the partition: the nodes report every cut link, and either heartbeats were
- * missed on one of the leader's links or the leader has changed.
+ * Waits until the nodes' statuses prove that the partition has taken effect, and returns a
+ * description of that proof. Returns null on a timeout or abort. The nodes must report every cut
+ * link. In addition, heartbeats must have been missed on one of the leader's links, or the leader
+ * must have changed.
  */
 async function awaitProofOfPartition(
   { target, signal }: FaultContext,

@@ -15,7 +15,7 @@ const STOP_REASON = "quorate verify";
 const SIGSTOP_WAIT_MS = 2_000;
 const POLL_MS = 5;
 
-/** Which nodes a fault targets. Fault events report this as their `shape`. */
+/** Which nodes a fault targets. A `FaultEvent` stores this value in its `shape` field. */
 type VictimGroup = "leader" | "follower" | "majority" | "all";
 
 /** The reason why the nodes cannot be signalled. */
@@ -29,8 +29,9 @@ interface Victims {
 }
 
 /**
- * Chooses the nodes for the next fault. `victimGroups` supplies the groups in turn. If no nodes
- * match the group, returns a `missed` event and puts the group back, to be tried again later.
+ * Chooses the nodes for the next fault, using the next group from `victimGroups`. If no nodes match
+ * that group, puts the group back to be tried again later. It then returns a `missed` event, which
+ * means that the fault could not be injected.
  */
 function nextVictims(
   victimGroups: Rotation<VictimGroup>,
@@ -44,7 +45,7 @@ function nextVictims(
   return { kind: "missed", shape, why: typeof chosen === "string" ? chosen : NOT_LOCAL_REASON };
 }
 
-/** Picks running nodes that match `shape`, or returns the reason why there are none. */
+/** Picks running nodes that belong to the given group, or returns the reason why there are none. */
 function chooseVictims(
   shape: VictimGroup,
   { monitor, nodes }: FaultTarget,
@@ -77,7 +78,10 @@ function chooseVictims(
   }
 }
 
-/** Sends SIGKILL to the leader, a follower, a majority or all nodes. Healing restarts them. */
+/**
+ * Sends SIGKILL to the leader, a follower, a majority or all nodes. `heal` restarts the killed
+ * nodes.
+ */
 export class KillFault implements FaultKind {
   readonly name = "kill";
   readonly durationRangeMs = { min: 200, max: 3_000 };

@@ -11,13 +11,20 @@ import { Tokens } from "./tokens/tokens.ts";
 
 export const INVALID_TOKEN: EtcdError = etcdError(Code.unauthenticated, "invalid auth token");
 
-/** The callers seen on one connection. A proxy's connection carries the tokens of many users. */
+/**
+ * The client identities seen on one connection. There can be many, because a proxy sends the auth
+ * tokens of many users over one connection.
+ */
 interface ConnectionCallers {
-  /** Identified by the connection's certificate, or anonymous. */
+  /**
+   * The caller for calls without a token. It is identified by the connection's TLS certificate, or
+   * is anonymous.
+   */
   readonly defaultCaller: Caller;
   /**
-   * The callers that use a token, keyed by password version. That number identifies one password of
-   * one user, so all tokens obtained with that password map to the same caller.
+   * The callers that use an auth token, keyed by password version. A password version is a number
+   * that is unique across users, and identifies one password of one user. All tokens obtained with
+   * that password therefore map to the same caller.
    */
   readonly byPasswordVersion: Map<number, Caller>;
 }
@@ -55,14 +62,14 @@ export class Callers {
     return caller;
   }
 
-  /** Null if the token is not valid. */
+  /** Like {@link identify}, but returns null if the token is not valid. */
   find(connection: ClientConnection, token: string | null): Caller | null {
     const callers = this.#callersFor(connection);
     if (token === null) return callers.defaultCaller;
     const { policy } = this.#nodeParts.service.access;
     const principal = connection.isEncrypted ? (this.#tokens?.principalOf(token) ?? null) : null;
     if (principal === null) {
-      // As in etcd, a token means nothing while authentication is disabled.
+      // As in etcd, an invalid token is ignored while authentication is disabled.
       return policy.isAuthEnabled ? null : callers.defaultCaller;
     }
     return getOrAddCaller(callers, principal);
@@ -78,7 +85,10 @@ export class Callers {
     return this.#tokens?.isCached(token) ?? true;
   }
 
-  /** The user or host whose share of the node's memory budget pays for the caller's requests. */
+  /**
+   * The node limits the memory that each user or host may use. Returns the user or host that this
+   * caller's requests count against.
+   */
   budgetOwnerOf(caller: Caller): Owner {
     return budgetOwner(caller, this.#nodeParts.service.access.policy);
   }

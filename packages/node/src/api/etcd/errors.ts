@@ -18,16 +18,18 @@ export const LOGIN_FAILED: EtcdError = etcdError(
 );
 
 /**
- * What a retry can expect after an error:
+ * A refusal is an error reply in Quorate's own (native) protocol. Its kind tells what happens if
+ * the request is retried:
  * - `transient`: the error clears by itself, once there is a leader or the overload ends.
- * - `recorded`: the store returned the error when it applied the write. The client's session caches
- * that result, so every retry gets the same error.
+ * - `recorded`: the store returned the error when it applied the write, and recorded that result in
+ * the client's session. So every retry gets the same error.
+ * - `other`: any other error.
  */
 type RefusalKind = "transient" | "recorded" | "other";
 
 /**
- * How an error of Quorate's own (native) protocol is reported to etcd clients. `text` is null if
- * etcd has no equivalent; the client then gets the node's own message.
+ * How a refusal is reported to etcd clients. `status` is the gRPC status code, and `text` is etcd's
+ * message. If etcd has no equivalent, `text` is null and the client gets the node's own message.
  */
 type RefusalMapping = readonly [kind: RefusalKind, status: number, text: string | null];
 
@@ -102,7 +104,7 @@ function unauthenticatedMapping(caller: Caller | undefined): RefusalMapping {
   return isCertificate ? REFUSAL_MAPPINGS.permissionDenied : REFUSAL_MAPPINGS.unauthenticated;
 }
 
-/** A native request's failure, as etcd reports it. */
+/** An error reply of the native protocol, converted to etcd's status code and message. */
 export class RefusedError extends EtcdError {
   readonly refusal: ErrorReply;
 

@@ -3,7 +3,10 @@ import type { Reservation, MemoryRefusal } from "../../budget/account.ts";
 import { timedOutError } from "./errors.ts";
 import type { Call } from "./rpc.ts";
 
-/** A reply up to this size needs no reservation, because a connection may always hold that much. */
+/**
+ * A reply up to this size is built without reserving memory from the node's budget. Every
+ * connection is always allowed at least this much memory.
+ */
 export const UNRESERVED_MAX_BYTES = 2048;
 
 /**
@@ -60,9 +63,11 @@ export class ReplyMemory {
 
   /**
    * Releases the reservation, and waits for a new one of `bytes`.
-   * The budget may refuse because the client's unread replies still occupy memory. In that case the
-   * wait is repeated for as long as the client keeps reading, unless `bytes` is more than waiting
-   * can ever make available.
+   *
+   * The budget may refuse because replies that the client has not read yet still occupy memory. If
+   * the client has read some data during the wait, this method tries again. It gives up if `bytes`
+   * would not fit even after all requests and replies were freed.
+   *
    * @param clientReadProgress - returns a counter that changes whenever the client reads
    * @throws EtcdError
    */

@@ -29,13 +29,13 @@ export interface ClientConnection {
    */
   noteLogin(caller: Caller): void;
   /**
-   * Delays a read of the store until the connection has room for a possibly large reply. Calls
-   * `read` then, or immediately if there is room now.
+   * Calls `read` as soon as the connection can buffer a large reply, which may be immediately.
+   * `read` should fetch the reply's data from the store.
    */
   whenWritable(read: () => void): void;
   /**
-   * Reports the size of the data just read from the store. All reads in one event loop iteration
-   * share a byte budget.
+   * Reports how many bytes were just read from the store, so that the transport can limit the bytes
+   * read in one event loop iteration.
    */
   noteStoreBytesRead(bytes: number): void;
 }
@@ -43,8 +43,9 @@ export interface ClientConnection {
 export interface Call {
   readonly connection: ClientConnection;
   /**
-   * The memory budget account that is charged for all memory that the call holds. The account is
-   * chosen by the call's user, because one connection from a proxy carries the calls of many users.
+   * Counts the memory that this call holds against the node's memory limit. The account depends on
+   * which user makes the call, and not on the connection, because one connection from a proxy
+   * carries the calls of many users.
    */
   readonly account: Account;
   /** The auth token, from the request's `token` or `authorization` header. */
@@ -61,8 +62,9 @@ export interface Call {
    */
   readonly isEnded: boolean;
   /**
-   * If the client has half-closed its HTTP/1.1 connection: the time at which its last request
-   * arrived. Otherwise null. Such a client may still be reading, or may have given up.
+   * When the client's last request arrived. Null unless the client has half-closed its HTTP/1.1
+   * connection (closed only its sending side). Such a client may still be waiting for the reply, or
+   * may have given up.
    */
   readonly halfClosedRequestAtMs: number | null;
   /**
@@ -70,7 +72,10 @@ export interface Call {
    * that removes the listener.
    */
   onEnd(listener: () => void): () => void;
-  /** Reports that this lock or election call has written its key, and now waits for other clients. */
+  /**
+   * Reports that this Lock or Campaign call has written its key, and now only waits for other
+   * clients. The call then no longer counts against the limit on large requests in progress.
+   */
   noteWaitingForLock(): void;
   readonly encoding: "grpc" | "json";
   /**
@@ -101,6 +106,7 @@ export interface ResponseStream<Response> {
   end(error?: EtcdError): void;
 }
 
+/** The memory that one request counts against the node's memory limit, until `release` is called. */
 export interface RequestMemoryCharge {
   release(): void;
 }
@@ -108,8 +114,8 @@ export interface RequestMemoryCharge {
 /** Receives the requests of a bidirectional call, in order. */
 export interface RequestStream<Request> {
   /**
-   * Receives one request. Its size counts against the memory budget until `memory` is released or
-   * the call ends.
+   * Receives one request. Its size counts against the node's memory limit until `memory` is
+   * released or the call ends.
    */
   onRequest(request: Request, memory?: RequestMemoryCharge): void;
   /** The client sends no more requests, but still reads. */

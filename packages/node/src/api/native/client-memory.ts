@@ -20,8 +20,8 @@ export const UNCHARGED_QUEUE_BYTES = 4096;
 const RECOUNT_INTERVAL_MS = 100;
 
 /**
- * How long a lease holder's request may wait for memory. It is short, because lease renewals may be
- * queued behind that request.
+ * How long a request may wait for memory if its client holds a lease. The wait is short, because
+ * lease renewals may be queued behind that request.
  */
 const LEASE_HOLDER_WAIT_MS = 250;
 /**
@@ -175,7 +175,10 @@ export class MemoryWait {
     this.#wake = wake;
   }
 
-  /** If this returns `wait`, call it again once `wake` has been called. */
+  /**
+   * Asks for room for `bytes`. If the result is "wait", ask again after the constructor's callback
+   * has been called.
+   */
   requestMemory(bytes: number): "granted" | "wait" | MemoryRefusal {
     if (this.#reservation?.isGranted === true && bytes > 2 * this.#reservedBytes) this.cancel();
     if (this.#reservation === null) this.#reservedBytes = bytes;

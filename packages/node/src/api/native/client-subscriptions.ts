@@ -45,8 +45,8 @@ export class ClientSubscriptions implements StreamSink {
       refuse(requestId, subscription);
       return;
     }
-    // `true` lets the subscription use memory that is kept in reserve. An operator must be able to
-    // inspect a node whose normal memory budget is used up.
+    // The last argument marks the subscription as essential, so it may use the memory budget's
+    // emergency reserve. An operator must be able to inspect a node that is short of memory.
     const memoryRefusal = this.#options.memory.tryCharge("watches", SUBSCRIPTION_BYTES, true);
     if (memoryRefusal !== null) {
       subscription.end();

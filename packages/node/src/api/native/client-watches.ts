@@ -13,7 +13,7 @@ const WATCH_OVERHEAD_BYTES = 2560;
 
 /**
  * The memory that must be free before a message is built. It is enough for a full batch of events.
- * The message's real size is charged later.
+ * The message's real size is counted against the memory budget once the message exists.
  */
 const MESSAGE_RESERVE_BYTES: number = 512 * 1024;
 /**
@@ -22,9 +22,9 @@ const MESSAGE_RESERVE_BYTES: number = 512 * 1024;
  */
 const MESSAGE_MIN_CHARGE_BYTES = 1024;
 /**
- * A message of events is built for one watch, and can also be addressed to at most this many other
- * watches. The client creates event objects for every recipient before the application can consume
- * any. So this limit bounds the client's memory per socket read.
+ * Watches that are due to receive the same events can share one message. This is the maximum number
+ * of recipients besides the first. The client creates event objects for every recipient before the
+ * application can consume any. So this limit bounds the client's memory per socket read.
  */
 const EXTRA_RECIPIENTS_MAX = 63;
 
@@ -45,8 +45,8 @@ export interface ClientWatchesOptions {
 
 /**
  * The watches of one connection. Backpressure: events are built one message at a time, once the
- * client has read the previous ones and the memory budget has room. Until then a watch holds only
- * its position.
+ * client has read the previous ones and the memory budget has room. A waiting watch buffers no
+ * events. It only remembers how far it has read in the store's history.
  */
 export class ClientWatches implements WatchSink, ReplySource {
   readonly #options: ClientWatchesOptions;
@@ -60,8 +60,9 @@ export class ClientWatches implements WatchSink, ReplySource {
    */
   #readyIterator = this.#readyWatchIds.values();
   /**
-   * A watch that is served before all others. `#withExtraRecipients` took it from the queue, but
-   * found that it could not share that message. Remembering it here preserves its turn.
+   * The watch to serve before all others. `#withExtraRecipients` took this watch from the queue,
+   * but the watch could not share the message being sent. Without this field, the watch would lose
+   * its turn.
    */
   #nextToServe: RequestId | null = null;
 
@@ -162,10 +163,12 @@ export class ClientWatches implements WatchSink, ReplySource {
   }
 
   /**
-   * Requests memory for the next message. If the request is refused, this method normally asks
-   * again, and the watches fall behind while they wait. But waiting cannot free memory that is held
-   * by open connections and watches. If those leave too little, the refusal is returned, and the
-   * caller ends a watch with it.
+   * Requests memory for the next message. If the budget refuses, this method normally asks again,
+   * and the watches fall behind while they wait.
+   *
+   * Waiting is useless if open connections and watches leave too little memory for a message,
+   * because they keep their memory until they close. This method then returns the refusal, and the
+   * caller ends one watch with that error.
    */
   #requestMemory(): "granted" | "wait" | Refusal {
     const { account, maxReservationBytes } = this.#options.memory;

@@ -59,13 +59,16 @@ export interface NativeConnectionOptions {
   readonly log: Log;
   readonly clock: Clock;
   readonly meter?: Meter | undefined;
-  /** The client has logged in with a password. */
+  /** Called when the client has logged in with a password. */
   readonly onLogin: () => void;
-  /** Shared by all clients of the node. */
+  /** Decides when each connection may build its replies. Shared by all clients of the node. */
   readonly scheduler: ReplyScheduler;
-  /** Shared by all clients of the node. */
+  /** Tracks the node's client connections and their memory use. Shared by all clients of the node. */
   readonly clients: NativeClients;
-  /** Shared by all clients of the node. */
+  /**
+   * Holds the status requests that wait for this node to become leader. Shared by all clients of
+   * the node.
+   */
   readonly leadershipWaits: LeadershipWaits;
 }
 
@@ -80,12 +83,15 @@ const PENDING_REQUESTS_MAX = 512;
  */
 const PENDING_PUT_MAX_BYTES = 4 * 1024 * 1024;
 
-/** A lease holder's connection stays open while the client is silent, but for at most this long. */
+/** The longest that a client with a lease may stay silent before its connection is closed. */
 const LEASE_HOLDER_SILENCE_MAX_MS = 5 * 60 * 1000;
 
 /** One client's connection. Replies may be sent in any order, and streams run until cancelled. */
 export class NativeConnection implements ConnectionHandlers {
-  /** Pauses reading from the connection, or discards a request, when the node has no room for more. */
+  /**
+   * Pauses reading from the connection, or discards a request, when the node has no capacity for
+   * more requests.
+   */
   readonly admission: RequestAdmission;
   readonly #options: NativeConnectionOptions;
   readonly #memory: ClientMemory;
@@ -256,12 +262,17 @@ export class NativeConnection implements ConnectionHandlers {
     }
   }
 
+  /**
+   * Runs when access is revoked, or when the node stops keeping up with the cluster. Ends the
+   * streams that can no longer be served, and checks the client's credentials again.
+   */
   readonly #onAccessOrProgressChange = (): void => {
     this.#watches.endUnauthorizedOrStuck();
     this.#subscriptions.endUnauthorized();
     this.#gate.recheckCredentials();
   };
 
+  /** Returns the error to send to a client that violated the protocol, before its connection closes. */
   onViolation(error: ConnectionError): ErrorReply {
     const { requestId, refusal } = malformedRefusal(error);
     const reply = this.#options.service.refuse(requestId, refusal);
@@ -270,7 +281,8 @@ export class NativeConnection implements ConnectionHandlers {
   }
 
   onBatchEnd(): void {
-    // Each request is handled on arrival. The driver and the read path do their own batching.
+    // Nothing needs flushing, because each request is handled on arrival. Writes and reads are
+    // batched later, by the Raft driver and by the code that serves reads.
     this.admission.endBatch();
   }
 
@@ -342,6 +354,7 @@ export class NativeConnection implements ConnectionHandlers {
     else this.#handle(request, this.#refusingIfUnanswered(refusalIfUnanswered, reply));
   }
 
+  /** Wraps `reply` so that a query without an answer gets `refusal` instead of an empty reply. */
   #refusingIfUnanswered(refusal: Refusal, reply: ReplyCallback): ReplyCallback {
     return (outgoing) => {
       const isUnanswered = outgoing.type === "QueryReply" && outgoing.answer === null;
@@ -377,8 +390,8 @@ export class NativeConnection implements ConnectionHandlers {
       this.#replies.queueSlowReply(request, this.#createReadTask(request, reply));
     } else {
       service.handle(request, this.#context, reply);
-      // Flush now: `AimFault` injects a fault, which may end the process within this event loop
-      // iteration.
+      // Send the reply now. An `AimFault` request injects a fault, which may end the process within
+      // this event loop iteration.
       if (request.type === "AimFault") connection.flush();
     }
   }

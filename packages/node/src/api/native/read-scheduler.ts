@@ -8,7 +8,7 @@ import type { Clock } from "../../ports/clock.ts";
  */
 export const READ_BUDGET_MS = 6;
 
-/** A connection that has stopped in the middle of its input. */
+/** A connection that has paused reading its requests, because the time budget ran out. */
 export interface StoppedReader {
   resume(): void;
 }
@@ -23,7 +23,10 @@ export class ReadScheduler {
   readonly #stoppedReaders: FairQueue<StoppedReader>;
   #spentMs = 0;
   #limitMs: number = READ_BUDGET_MS;
-  /** When the current batch of frames began. Null between batches. */
+  /**
+   * When the connection that is now being read began to decode its batch of request frames. Null
+   * between batches.
+   */
   #batchStartMs: number | null = null;
   #isInRound = false;
 
@@ -70,8 +73,8 @@ export class ReadScheduler {
   }
 
   #runRound(): void {
-    // Divide the time among the readers, so that a light client does not wait a whole time slice
-    // behind each flooding client.
+    // Divide the time among the readers. Otherwise each client that floods the node could use a
+    // whole round, while a client with few requests waits.
     const shareMs = READ_BUDGET_MS / this.#stoppedReaders.size;
     this.#spentMs = 0;
     this.#isInRound = true;

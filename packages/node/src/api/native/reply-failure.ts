@@ -24,8 +24,8 @@ export function failedReplyRefusal(error: unknown, effect: Effect): Refusal {
 }
 
 /**
- * The error to send if the reply would overflow the connection's send queue. A retry in the same
- * session gets the original reply.
+ * The error to send if the reply would overflow the connection's send queue. If the client retries
+ * the request in the same session, it gets the reply that could not be sent.
  */
 export function overflowRefusal(effect: Effect): Refusal {
   return refusalWithEffect(

@@ -22,8 +22,8 @@ const BACKLOG_MAX_BYTES: number = QUEUE_MAX_BYTES - 1024 * 1024;
 const DEFER_ABOVE_BYTES: number = BACKLOG_MAX_BYTES - FRAME_BODY_MAX_BYTES;
 
 /**
- * An upper bound on the size of a read's reply. A page of a range can exceed the page size limit by
- * at most one value.
+ * An upper bound on the size of a read's reply. Range reads are paginated, and a page can exceed
+ * its size limit by at most one value.
  */
 const READ_REPLY_MAX_BYTES: number = 2 * 1024 * 1024;
 /**
@@ -50,22 +50,31 @@ export interface ReplyQueueOptions {
   readonly memory: ClientMemory;
   /** The memory that the reply to `request` would take now. */
   readonly estimateReplyBytes: (request: ClientRequest) => number;
-  /** The reply will not be built. `refusal` is null if the client no longer waits for one. */
+  /**
+   * Called if the reply will never be built. `refusal` is the error to send instead, or null if the
+   * client is no longer waiting.
+   */
   readonly drop: (request: ClientRequest, refusal: Refusal | null) => void;
 }
 
 /**
- * Backpressure for one connection's potentially large replies. A reply is built only once the
- * socket has drained and the memory budget has room. Until then, only the request is kept in
- * memory, and the reply will show the store's state at the time of sending. A connection therefore
- * has at most one large value in flight, however much its client requests without reading.
+ * Applies backpressure to one connection's large replies. There are two queues.
+ *
+ * A read's reply is built only once the socket has drained and the node's memory budget has room.
+ * Until then, only the request is kept, so the reply shows the store's state at the time of
+ * sending. A client that does not read its replies therefore has at most one large value in flight.
+ * See {@link whenWritable}.
+ *
+ * A reply that cannot be built later is kept in memory until the connection has space for it. See
+ * {@link whenQueueHasSpace}.
  */
 export class ReplyQueue implements ReplySource {
   readonly #options: ReplyQueueOptions;
   readonly #memoryWait: MemoryWait;
   #unbuiltReplies: QueuedReply[] = [];
-  /** See {@link whenQueueHasSpace}. */
+  /** Replies that are already built, and wait for space in the connection's send queue. */
   readonly #deferredReplies = new Set<{ readonly bytes: number; readonly send: () => void }>();
+  /** The running total of reply bytes sent, plus the extra cost that `queueSlowReply` adds. */
   #sentBytes = 0;
 
   constructor(options: ReplyQueueOptions) {
@@ -127,8 +136,8 @@ export class ReplyQueue implements ReplySource {
 
   /**
    * Calls `build` once the connection can take the reply to `request`, which may be at once.
-   * `build` must create the reply and {@link send} it. If the request is cancelled, memory is
-   * refused or the connection closes, the `drop` option is called instead. An urgent reply goes to
+   * `build` must create the reply and {@link send} it. If the request is cancelled, memory cannot
+   * be reserved or the connection closes, `options.drop` is called instead. An urgent reply goes to
    * the front of the queue.
    */
   whenWritable(request: ClientRequest, build: () => void, isUrgent = false): void {
@@ -199,7 +208,10 @@ export class ReplyQueue implements ReplySource {
     for (const { request } of this.#unbuiltReplies.splice(0)) this.#options.drop(request, null);
   }
 
-  /** Whether the client keeps up. If not, the connection signals when it has drained. */
+  /**
+   * Whether the send queue is short enough for another large reply. If not, {@link onDrain} is
+   * called once the queue has drained.
+   */
   isWritable(): boolean {
     return this.#flushAndCountQueuedBytes() <= WRITABLE_MAX_QUEUED_BYTES;
   }

@@ -12,8 +12,8 @@ import type { ReadScheduler, StoppedReader } from "./read-scheduler.ts";
  */
 const DISCARDED_REQUESTS_MAX = 512;
 /**
- * Once memory is available for a discarded request, it is reserved this long for the client's
- * retry.
+ * When memory becomes available for a discarded request, the client is told to retry. The memory
+ * stays reserved for that retry for this long.
  */
 const RETRY_RESERVATION_MS = 1000;
 
@@ -27,7 +27,7 @@ export interface RequestAdmissionOptions {
   readonly connection: Connection;
   readonly memory: ClientMemory;
   readonly readScheduler: ReadScheduler;
-  /** While this is true, no frame is read. The owner calls `pauseOrResume` when it changes. */
+  /** No frame is read while this returns true. Call `pauseOrResume` whenever its result changes. */
   readonly isReadingBlocked: () => boolean;
   /**
    * Checks whether the client may send a large frame. Returns null if it may, and a refusal if not.
@@ -44,9 +44,11 @@ export interface RequestAdmissionOptions {
 /**
  * Decides when a connection's next frame is read: credentials are checked first, then memory is
  * reserved, and only then is the frame decoded.
- * If no memory is available, reading normally pauses. But a paused socket holds memory too, and
- * delays lease renewals, so the request may be discarded instead. The client is told to retry only
- * once memory is available, so that it does not keep resending megabytes in vain.
+ *
+ * If no memory is available, reading normally pauses. But a paused socket still holds its buffers,
+ * and delays any lease renewals that the client sent after the frame. So the request may be
+ * discarded instead. The client is told to retry only once memory is available, so that it does not
+ * keep resending megabytes in vain.
  */
 export class RequestAdmission implements FrameAdmission, StoppedReader {
   readonly #options: RequestAdmissionOptions;
@@ -74,6 +76,10 @@ export class RequestAdmission implements FrameAdmission, StoppedReader {
     this.pauseOrResume();
   }
 
+  /**
+   * Whether the next frame may be read now. If this event loop iteration has no time left for
+   * reading, the connection is queued to resume later.
+   */
   isReady(): boolean {
     const { isReadingBlocked, readScheduler } = this.#options;
     if (isReadingBlocked()) return false;

@@ -29,8 +29,9 @@ const PLACEHOLDER_REQUEST: ClientRequest = {
 };
 
 /**
- * Every request except the two that change the connection's caller. `Authenticate` logs in with a
- * password. `ActAs` comes from another member, and names the user whose requests it forwards.
+ * Any request except `Authenticate` and `ActAs`, which {@link RequestGate} handles itself because
+ * they change the caller's identity. `Authenticate` logs in with a password. With `ActAs`, another
+ * member names the user whose requests it is about to forward.
  */
 export type AdmittedRequest = Exclude<ClientRequest, AuthenticateRequest | ActAsRequest>;
 
@@ -67,6 +68,10 @@ export interface RequestGateOptions {
  * connection stops reading frames.
  */
 export class RequestGate {
+  /**
+   * Who is using the connection. `principal` is the authenticated user. `node` is set if the caller
+   * is itself a node. `via` names the member that forwards the user's requests, if any.
+   */
   caller: Caller;
   readonly #options: RequestGateOptions;
   /**
@@ -218,8 +223,8 @@ export class RequestGate {
     this.caller = { ...this.caller, principal, address, node: null, via: node ?? via };
     const refusal = this.#options.checkCapacityFor(this.caller);
     if (refusal !== null) {
-      // This hold is never released. After the refusal below, the forwarding member tells its
-      // clients that their later requests were not applied, so none of those requests may run.
+      // Hold back later requests forever. After the refusal below, the forwarding member tells its
+      // clients that those requests were not applied, so none of them may run.
       this.holdLaterRequests();
       this.#options.refuse(requestId, refusal);
       this.#options.connection.close();

@@ -13,7 +13,10 @@ type UserChange = Extract<AccessChange, { readonly user: string }>;
 type RoleChange = Exclude<Extract<AccessChange, { readonly role: string }>, UserChange>;
 type SettingChange = Exclude<AccessChange, UserChange | RoleChange>;
 
-/** Applies `changes` in order to a copy of `records`. Any password in `changes` is already hashed. */
+/**
+ * Applies changes to users, roles and security settings, in order, to a copy of `records`. Returns
+ * the copy, or the reason for refusing the changes. Any password in `changes` is already hashed.
+ */
 export function applyAccessChanges(
   records: AccessRecords,
   changes: readonly AccessChange[],
@@ -129,8 +132,8 @@ class AccessDraft implements AccessRecords {
 
   /**
    * Adds a certificate, and removes this user's expired certificates. Expiry is judged by the
-   * leader's clock, so a clock that is far ahead would remove valid certificates too. That is why
-   * expired certificates are removed only here, and never for all users at once.
+   * leader's clock, so a clock that is far ahead would remove valid certificates too. To limit that
+   * damage, expired certificates are removed only here, for one user at a time.
    */
   #addCertificate(name: string, user: UserRecord, added: UserCertificate): StoreRefusal | null {
     const kept = user.certificates.filter(
@@ -144,8 +147,9 @@ class AccessDraft implements AccessRecords {
   }
 
   /**
-   * Removes the certificate's record. A certificate without a record (from the operator's own CA,
-   * or issued before a restore) is added to the revocation list instead.
+   * Revokes a certificate by removing it from `user.certificates`. A certificate may be missing
+   * from that list because the operator's own CA issued it, or because it was issued before a
+   * restore from backup. In that case its serial number is added to `revokedSerialsByUser` instead.
    */
   #revokeCertificate(name: string, user: UserRecord, serial: string): null {
     const certificates = user.certificates.filter((one) => one.serial !== serial);

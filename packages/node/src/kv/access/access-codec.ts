@@ -93,7 +93,10 @@ function readList<Item>(reader: RecordReader, read: (from: RecordReader) => Item
   return Array.from({ length: reader.u16() }, () => read(reader));
 }
 
-/** Each method calls `reserve` before it reads `view`, because `reserve` may reallocate the buffer. */
+/**
+ * Appends binary fields to a growing buffer. Methods must call `#block.reserve` before they read
+ * `#block.view`, because reserving space may reallocate the buffer.
+ */
 class FieldWriter {
   readonly #block = new BlockBuilder(64);
 

@@ -18,8 +18,8 @@ import { isInAcceptedIssuePeriod, withIssuePeriod } from "./restored-access.ts";
 import { ADMIN_RIGHTS, type KeyRights, keyRightsOf, Rights } from "./rights.ts";
 
 /**
- * Users, roles and security settings at one point of the log. It is immutable: a change makes a new
- * one, so comparing two references tells whether anything changed.
+ * Users, roles and security settings as of one log index. An instance is immutable, and each change
+ * creates a new instance. So comparing two references tells whether anything changed.
  */
 export class AccessState {
   readonly revision: number;
@@ -95,17 +95,19 @@ export class AccessState {
   }
 
   /**
-   * Returns the state to use after restoring a backup. A certificate is normally valid only if the
-   * store has a record of it, and a backup has no records of certificates issued after it was
-   * taken. So the returned state accepts certificates issued during `period` even without a record.
+   * Returns the state to use after restoring a backup. A certificate is normally valid only if its
+   * user's `certificates` list has a record of it. A backup lacks the records of certificates that
+   * were issued after the backup was taken. So the returned state also accepts certificates without
+   * a record, if they were issued during the time range `period`.
    */
   restored(period: IssuePeriod): AccessState {
     return new AccessState(withIssuePeriod(this.#records, period));
   }
 
   /**
-   * Whether the certificate might still be accepted after its record is deleted. That is so if it
-   * may have been issued in a period that was passed to {@link restored}.
+   * Whether this certificate may have been issued during a time range in which {@link restored}
+   * accepts certificates without a record. If so, deleting the certificate's record is not enough
+   * to revoke it.
    */
   mayNeedNoRecord(name: string, serial: string): boolean {
     const { certificates = [] } = this.#records.users.get(name) ?? {};

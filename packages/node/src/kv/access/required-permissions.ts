@@ -23,9 +23,9 @@ export type RequiredPermission =
 const NO_RANGE_END = new Uint8Array(0);
 
 /**
- * Every permission that `action` requires beyond a valid user. For a transaction, that includes
- * every compare and both branches, also of nested transactions, regardless of which branch would
- * run.
+ * Lists the permissions that an authenticated user needs for `action`. A transaction needs the
+ * permissions for all its conditions and for both branches, whichever branch would run. The same
+ * holds for nested transactions.
  */
 export function requiredPermissions(action: Action): RequiredPermission[] {
   switch (action.kind) {
@@ -75,8 +75,9 @@ function addTxnPermissions(
 }
 
 /**
- * The permissions for a put or a delete. It also needs read permission if it returns the previous
- * record. So does a conditional write, because its outcome reveals the key's revision.
+ * The permissions for a put or a delete. Besides write permission, read permission is needed in two
+ * cases: if the operation returns the previous record, or if it is conditional, because its outcome
+ * then reveals the key's revision.
  */
 function writePermissions(
   write: Extract<Action, { kind: "put" | "delete" | "deleteRange" }>,

@@ -6,10 +6,11 @@ import type { AccessRecords, UserRecord } from "./access-records.ts";
 /**
  * A certificate that was signed with the cluster key but has no record in the store. This happens
  * when a cluster is restored from a backup that is older than the certificate.
- * Such a certificate is accepted only if `issuedAtMs` falls in a period added by
- * {@link withIssuePeriod}. The time is checked before a request is proposed, by both the receiving
- * node and the leader. It is left out of the log entry, so that nodes on old and new releases apply
- * the entry identically.
+ *
+ * A restore therefore stores a time range (see {@link withIssuePeriod}), and such a certificate is
+ * accepted only if it was issued in that range. Both the receiving node and the leader check
+ * `issuedAtMs` before a request is proposed. The log entry omits `issuedAtMs`, so that nodes on old
+ * and new releases apply the entry identically.
  */
 export interface UnrecordedCredential {
   readonly kind: "externalCertificate";

@@ -51,7 +51,12 @@ export function encodeChange(change: Change, allocate: Allocate): Uint8Array {
   return data;
 }
 
-/** @throws TypeError as {@link encodeChange} does. */
+/**
+ * Encodes several changes as one command, in version 4 of the command encoding. Within that
+ * command, each put or delete is encoded in version 2, and each transaction in version 3.
+ *
+ * @throws TypeError as {@link encodeChange} does.
+ */
 export function encodeChanges(
   {
     changes,

@@ -61,9 +61,12 @@ const NO_ENVELOPE: CommandEnvelope = { clusterTimeMs: 0, session: null };
 
 /**
  * Encodes a command whose fields have all been validated (`isValidKeySize`, `isValidValueSize`,
- * `isValidSessionTtl`, `isValidSessionOperation`). The envelope holds the command's times, session
- * and principal (sender). A change list ignores the envelope's session and principal, because each
- * change has its own. A session command ignores the envelope's session.
+ * `isValidSessionTtl`, `isValidSessionOperation`).
+ *
+ * `envelope` is the command's metadata: its timestamps, client session and principal (the
+ * authenticated sender). A batch of writes (`changes` or `mixedChanges`) ignores the envelope's
+ * session and principal, because each write has its own. Commands that open, renew or close a
+ * session ignore the envelope's session.
  * @throws TypeError if the key or value is not a Uint8Array.
  */
 export function encodeCommand(
@@ -87,8 +90,8 @@ function encodeWithPrincipals(
 }
 
 /**
- * Like {@link encodeCommand}, but without any principal (sender) or wall-clock time, as required
- * below store level 5. The store level is the cluster's data format version.
+ * Like {@link encodeCommand}, but omits the principal and the wall-clock time. Data format versions
+ * (store levels) below 5 support neither.
  */
 export function encodeAnonymous(
   command: KvCommand,
@@ -171,8 +174,8 @@ export function mayWriteManyKeys(data: Uint8Array): boolean {
 }
 
 /**
- * Counts the transactions in a command that are encoded as guarded writes. A guarded write is the
- * compact encoding of a compare-and-swap on one key. Only the transactions' headers are read.
+ * Counts a command's "guarded writes": single-key compare-and-swap transactions that use the
+ * compact encoding marked by `FLAG_GUARDED`. Reads only the transactions' headers.
  */
 export function countGuardedWrites(data: Uint8Array): number {
   const countAt = (at: number): number =>

@@ -23,7 +23,7 @@ export type KeyChange =
   | {
       readonly kind: "delete";
       readonly key: Uint8Array;
-      /** As for a put. */
+      /** The same condition as `ifRevision` of a put. */
       readonly ifRevision?: number | null;
     };
 
@@ -33,8 +33,8 @@ export interface TransactionChange {
 }
 
 /**
- * A change that can share a log entry with others. A transaction may share an entry only if the
- * store level (data format version) is 4 or higher.
+ * A change that can be batched with others in one log entry. Transactions can be batched only at
+ * store level 4 or higher. The store level is the version of the cluster's data format.
  */
 export type ListedChange = (KeyChange | TransactionChange) & CommandEnvelope;
 
@@ -73,7 +73,10 @@ export type SessionCommand =
   | { readonly kind: "keepSession"; readonly sessionId: number }
   | { readonly kind: "closeSession"; readonly sessionId: number };
 
-/** A client's change, which its session applies exactly once. */
+/**
+ * A client's write other than a plain put or delete. If sent in a session, it takes effect only
+ * once, even when retried.
+ */
 export type StoreChange =
   | TransactionChange
   /** Discards the history before `revision`. */
@@ -108,7 +111,10 @@ interface LeaseKeepAlive {
   readonly leaseIds: readonly LeaseId[];
 }
 
-/** A command that a client asked for. While authentication is enabled, it needs a principal. */
+/**
+ * A command that a client asked for. While authentication is enabled, the command must name its
+ * sender in `principal`.
+ */
 export type ClientCommand =
   | KeyChange
   | StoreChange
@@ -129,19 +135,26 @@ export interface StateCheck {
 /** Commands that a leader generates itself. They need no principal. */
 export type HousekeepingCommand =
   /**
-   * Removes the leases that have expired by the command's cluster time, compacts the history before
-   * `compactRevision` (0 for no compaction), and compares all members' states at an earlier index.
+   * Periodic maintenance, which does three things:
+   * - It removes the leases that have expired by the command's `clusterTimeMs`.
+   * - It compacts the history before `compactRevision`, unless that is 0.
+   * - If `check` is set, each member compares that state hash with its own hash at the same log
+   * index.
    */
   | {
       readonly kind: "maintain";
       readonly compactRevision: number;
       readonly check: StateCheck | null;
     }
-  /** Records that every member supports this `StoreLevel`, so its commands may now be proposed. */
+  /**
+   * Raises the store level to `level`, which every member supports. Commands that require that
+   * level may then be proposed.
+   */
   | { readonly kind: "upgrade"; readonly level: number }
   /**
-   * Records a random id chosen by a new leader, which lets nodes and clients detect diverged
-   * histories (see `Epoch`). Requires store level 3.
+   * Records a random id for a new leader's part of the history (an `Epoch`). A restored cluster may
+   * reuse terms and indexes, but never these ids, so nodes and clients use them to detect diverged
+   * histories. Requires store level 3.
    */
   | { readonly kind: "beginEpoch"; readonly id: number }
   /**

@@ -23,8 +23,8 @@ export interface StoreRefusal {
 }
 
 /**
- * The result of a change, in the form that the client's session saves. If the client retries the
- * change, the retry is a duplicate and is answered from this result. `revision` is the store's
+ * The result of a change, as saved in the client's session. A retry of a change that was already
+ * applied is called a duplicate, and is answered from the saved result. `revision` is the store's
  * revision after the change.
  */
 export type ChangeResult = {
@@ -54,13 +54,14 @@ export type ChangeResult = {
   | { readonly kind: "leaseRevoked"; readonly revision: number }
   /**
    * The user's custom state machine (the application) applied the command. The application's reply
-   * is cached separately. A duplicate gets this bare result only if that reply has left the cache.
+   * is kept in a separate cache. If the cache has dropped the reply, a duplicate gets only this
+   * result.
    */
   | { readonly kind: "commandApplied"; readonly revision: number }
   | {
       /**
-       * The store rejected the change. Nothing changed. The session saves only this short form; the
-       * client gets a result of the kind `refusal`, which can have more details.
+       * The store rejected the change. Nothing changed. The session saves only the error code. The
+       * reply to the client is a `ReplyResult` with a `StoreRefusal`, which can have more details.
        */
       readonly kind: "refused";
       readonly revision: number;

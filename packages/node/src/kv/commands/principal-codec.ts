@@ -27,8 +27,8 @@ const HEADER_BYTES = 6;
 const SERIALIZED_PRINCIPAL_CACHE = new WeakMap<Principal, string>();
 
 /**
- * Prefixes an encoded command with its principals. `senders` has one item per change in the
- * command. If none has a principal, returns the command unchanged.
+ * Prefixes an encoded command with its principals. `senders` names the sender of each change in the
+ * command. If no sender has a principal, returns the command unchanged.
  */
 export function withPrincipals(
   command: Uint8Array,

@@ -26,14 +26,17 @@
 export const MAGIC = 0x514b5653;
 export const PREAMBLE_BYTES = 8;
 export const BLOCK_HEADER_BYTES = 8;
-/** Maximum size of a block: the target size, plus one record of the maximum size. */
+/**
+ * Maximum size of a block's body. It leaves room for `BLOCK_TARGET_MAX_BYTES`, plus one record of
+ * the maximum size.
+ */
 export const BLOCK_BODY_MAX_BYTES: number = 4 * 1024 * 1024;
-/** The largest target size of a block. */
+/** The writer ends a block once the block reaches a target size. This is the largest allowed target. */
 export const BLOCK_TARGET_MAX_BYTES: number = 1024 * 1024;
 
 /**
- * Header: u64 revision, u64 cluster time in ms, u64 index of the last applied command. Formats 3
- * and later append u64 `compactRevision + 1` and u64 number of keys.
+ * Header: u64 revision, u64 time in ms on the cluster's replicated clock, u64 index of the last
+ * applied command. Formats 3 and later append u64 `compactRevision + 1` and u64 number of keys.
  */
 export const TAG_HEADER = 1;
 /**
@@ -43,23 +46,28 @@ export const TAG_HEADER = 1;
 export const TAG_KEY = 2;
 export const KEY_RECORD_BYTES = 31;
 /**
+ * Client session, with the responses that are kept to answer retries. The client numbers its writes
+ * with serials, and has acknowledged the responses to all serials below `ackedBelow`.
+ *
  * Session: u64 id, ttl in ms, lastActiveIndex, lastActiveMs, ackedBelow; u8 number of responses.
- * Each response: u64 serial, u8 kind, u64 revision, detail, index, term (see `ResponseFields`).
+ *
+ * Each response: u64 serial, u8 kind, u64 revision, detail, index, term. The meaning of `detail`
+ * depends on the kind (see `ResponseFields`).
  */
 export const TAG_SESSION = 3;
 export const SESSION_RECORD_BYTES = 42;
 export const RESPONSE_BYTES = 41;
 /**
- * Key versions, in format 3: u32 number of versions, u32 total size of their key-value pairs, one
- * metadata row per version, and then the pairs. Keys are sorted, and each key's versions run from
- * oldest to newest.
+ * Key versions, from format 3 on: u32 number of versions, u32 total size of their key-value pairs,
+ * one metadata row per version, and then the pairs. Keys are sorted, and each key's versions run
+ * from oldest to newest.
  *
- * Row: u64 createRevision, modRevision, version (0: deleted); u32 CRC-32 of the value, hash of the
- * key, lease (high, low), position in its revision.
+ * Row: u64 createRevision, modRevision, version (0 for a delete); u32 CRC-32 of the value, hash of
+ * the key, high half of the lease id, low half of the lease id, sub-revision (as in etcd).
  *
- * Pair: u32 number of the version in the snapshot, key length, value length; key, value, and zero
- * padding to a multiple of four. This is the layout of `ValueSlabs`, so that many pairs can be
- * copied at once.
+ * Pair: u32 index of this pair among all pairs of the snapshot, key length, value length; key,
+ * value, and zero padding to a multiple of four. The store uses the same layout in memory
+ * (`ValueSlabs`), so many pairs can be copied at once.
  */
 export const TAG_VERSIONS = 8;
 export const VERSIONS_RECORD_BYTES = 9;
@@ -71,20 +79,21 @@ export const VERSION_ROW_BYTES = 44;
 export const STAMP_OFFSET = 44;
 export const STAMPED_ROW_BYTES = 52;
 /**
- * Lease, in format 3: u64 id, ttl in ms, expiry in ms of cluster time. Leases come before all key
- * versions.
+ * Lease, from format 3 on: u64 id, ttl in ms, expiry time in ms on the cluster's replicated clock.
+ * Leases come before all key versions.
  */
 export const TAG_LEASE = 6;
 export const LEASE_RECORD_BYTES = 25;
 /**
- * Bytes of the application's state, in format 3: u32 length, bytes. An empty record marks the
+ * Bytes of the application's state, from format 3 on: u32 length, bytes. An empty record marks the
  * boundary between two chunks that the application's `save` produced.
  */
 export const TAG_APPLICATION = 7;
 export const APPLICATION_RECORD_HEADER_BYTES = 5;
 /**
- * Epoch, in format 4: u64 number, id, revision. Each new leader starts an epoch with a random id,
- * so that diverged histories can be detected. The records run from oldest to newest.
+ * Epoch, from format 4 on: u64 epoch number, id, revision. An epoch is the part of the store's
+ * history that was written under one leader. Each epoch has a random id, so that diverged histories
+ * can be detected. The records run from oldest to newest.
  */
 export const TAG_EPOCH = 9;
 export const EPOCH_RECORD_BYTES = 25;
@@ -98,11 +107,12 @@ export const TAG_ETCD_API = 11;
 /**
  * Summary of the deletes that compaction has removed from the history. Present in formats 8 and
  * later, if the last compaction was automatic. See `CompactedDeletes`.
- * Fields: u64 (revision of the last non-automatic compaction + 1), u32 number of spans. A span is a
- * key range in which keys were deleted. Each has:
- * - u64 revision
- * - u32 (the delete's position within that revision + 1), or 0 unless the span stands for exactly
- * one delete in that revision
+ *
+ * Fields: u64 (revision of the last non-automatic compaction + 1), u32 number of key ranges in
+ * which keys may have been deleted. Then, for each range:
+ * - u64 revision; none of the range's summarized deletes is newer
+ * - u32 (the delete's sub-revision + 1) if the range records exactly one delete at that revision,
+ * otherwise 0
  * - u8 length of the first key, u8 length of the last key, and both keys
  */
 export const TAG_COMPACTED_DELETES = 12;
@@ -119,8 +129,11 @@ export const TAG_AUTHORS = 13;
  */
 export const TAG_REPLY = 14;
 export const REPLY_RECORD_BYTES = 13;
-/** From format 6 on, a session record and a lease record end with their owner, a u64. */
+/**
+ * From format 6 on, a session record and a lease record end with a u64 that identifies the user who
+ * owns the session or lease.
+ */
 export const OWNER_BYTES = 8;
-/** Trailer: u64 keys, u64 sessions, 16 characters of the state's hash. */
+/** Trailer: u64 number of keys, u64 number of sessions, 16 characters of the state's hash. */
 export const TAG_TRAILER = 4;
 export const TRAILER_RECORD_BYTES = 33;

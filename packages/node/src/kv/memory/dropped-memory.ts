@@ -5,8 +5,9 @@ import { runInNewContext } from "node:vm";
 /** A garbage collection is requested once this much memory has been reported as unreferenced. */
 const GC_THRESHOLD_BYTES = 32 * 1024 * 1024;
 /**
- * If a requested collection has not finished after this long, one is forced. That happens when the
- * process allocates little, so the pause delays few requests.
+ * If a requested incremental collection has not finished after this long, a blocking collection is
+ * forced. An incremental collection is that slow only when the process allocates little. The node
+ * is then mostly idle, so the pause delays few requests.
  */
 const FORCE_AFTER_MS = 1000;
 
@@ -19,8 +20,9 @@ let isCollecting = false;
 let forceGc: (() => void) | null = null;
 
 /**
- * Lets the store trigger garbage collections. That changes V8's flags and pauses the whole process,
- * so only the daemon calls it.
+ * Lets the store trigger garbage collections. Triggering one changes V8's flags and can pause the
+ * whole process. So only the standalone daemon calls this function, and a node embedded in another
+ * program does not.
  */
 export function enableManualGc(): void {
   isManualGcEnabled = true;
@@ -63,12 +65,15 @@ export function forceGarbageCollection(): void {
 }
 
 /**
- * Prompts V8 to run an incremental collection, because a forced one stops a busy node for 30 to 70
- * ms. V8 starts concurrent marking once the heap has grown by a percentage of its limit. This
- * function lowers that trigger to 1 % until a collection has finished.
- * A collection that is already in progress may have marked the unreferenced memory as live, so it
- * does not count. The trigger then stays low for one more collection. With the normal trigger, that
- * collection would be delayed until much more memory had been allocated.
+ * Prompts V8 to run an incremental collection, because a forced collection stops a busy node for 30
+ * to 70 ms. V8 starts an incremental collection once the heap has grown by a threshold, which is a
+ * percentage of its limit. This function lowers the threshold to 1% until a collection has
+ * finished.
+ *
+ * A collection that is already running may have marked the unreferenced memory as live, and would
+ * then not free it. In that case, the threshold stays low until the following collection has
+ * finished too. With the normal threshold, the following collection would not start until much more
+ * memory had been allocated.
  */
 function collectIncrementally(done: () => void): void {
   const end = (): void => {

@@ -30,7 +30,10 @@ const COMPACTION_STEP_MAX_VALUES = 16;
 /** A compaction step ends once it has copied this many bytes. */
 const COMPACTION_STEP_MAX_BYTES = 32 * 1024;
 
-/** `count` consecutive pairs that lie in `bytes` from offset `at` to `end`, laid out as in a slab. */
+/**
+ * A run of `count` consecutive key-value pairs, in the same format as in a slab. The pairs occupy
+ * `bytes` from the offset `at` to the offset `end`.
+ */
 export interface PairRun {
   readonly bytes: Uint8Array;
   /** A view of the same buffer, from its start. */
@@ -61,9 +64,9 @@ interface Slab {
   liveBytes: number;
   isQueuedForCompaction: boolean;
   /**
-   * Set if the slab's only pair is borrowed: it stays in its log entry's buffer instead of being
-   * copied. This is a view of that key and value. The slab's own `bytes` then hold only the header
-   * and the key.
+   * Null unless the slab's only pair is borrowed. A borrowed pair is not copied into the slab, but
+   * stays in the buffer of its Raft log entry. This field is then a view of the key and value in
+   * that buffer, and `bytes` holds only the header and a copy of the key.
    */
   borrowedPair: Uint8Array | null;
 }
@@ -90,7 +93,7 @@ export class ValueSlabs {
   #compactionOffset = 0;
   #currentSlab: Slab | null = null;
   #reservedBytes = 0;
-  /** Slabs that count as {@link borrowedBytes}. */
+  /** The slabs whose borrowed pairs are included in {@link borrowedBytes}. */
   #borrowingSlabs = new Set<Slab>();
   #borrowedBytes = 0;
 
@@ -98,7 +101,7 @@ export class ValueSlabs {
     this.#owner = owner;
   }
 
-  /** Memory held for values: live, dead and unused. */
+  /** Total memory of the slabs in use, including their freed pairs and unfilled space. */
   get reservedBytes(): number {
     return this.#reservedBytes;
   }
@@ -121,8 +124,9 @@ export class ValueSlabs {
   }
 
   /**
-   * Stores the key and value of the record in `slot`, and returns their location. Copies them,
-   * unless their buffer is immutable and can be shared.
+   * Stores the key and value of the record in `slot`, and returns their location. The pair is
+   * normally copied. It is borrowed instead if the value directly follows the key in a large buffer
+   * that will never change (`isLasting` checks the buffer).
    */
   store(slot: number, key: Uint8Array, value: Uint8Array): number {
     if (isLasting(value) && areContiguous(key, value)) return this.#borrow(slot, key, value);
@@ -198,8 +202,8 @@ export class ValueSlabs {
   }
 
   /**
-   * Copies the first `bytes` of the pair at `location`. It avoids an intermediate subarray, which
-   * would cost as much as the copy.
+   * Copies the start of the pair at `location` into `target`, at the offset `at`. No intermediate
+   * subarray is created, because that would cost as much as the copy.
    */
   copyPair(location: number, bytes: number, target: Uint8Array, at: number): void {
     const slab = this.#slabAt(location);
@@ -258,7 +262,7 @@ export class ValueSlabs {
     return length - keyBytes;
   }
 
-  /** Bytes of the key and value at `location`. */
+  /** Combined length of the key and value at `location`, in bytes. */
   pairBytesAt(location: number): number {
     const { view } = this.#slabAt(location);
     const offset = location % SLAB_BYTES;

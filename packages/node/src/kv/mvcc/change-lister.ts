@@ -8,10 +8,11 @@ import { NO_SLOT } from "./version-table.ts";
 /** Limits on one page of the list. A page may exceed the byte limit by one change. */
 const PAGE_CHANGES_MAX = 1024;
 const PAGE_BYTES_MAX: number = 256 * 1024;
+/** The CPU work that one page may take: a quarter of the budget of one event loop iteration. */
 const PAGE_WORK_BUDGET = WORK_BUDGET_PER_TURN / 4;
 /**
- * The CPU cost of comparing a change's key with the range, excluding the cost per byte. It is
- * measured in the work units of ports/work.ts.
+ * The estimated CPU cost of comparing a change's key with the range, excluding the cost per byte.
+ * CPU cost ("work") is counted in units of about 50 ns (see ports/work.ts).
  */
 const WORK_PER_CHANGE = 4;
 
@@ -19,18 +20,20 @@ export type ChangeSelection = Omit<HistoryRequest, "type" | "requestId">;
 
 /**
  * Selects one page of the change history of a key range. The history has two sections:
- * 1. Values that were written before the compacted revision, and were still current at that
+ * 1. Pre-compaction values: those written before the compacted revision, and still current at that
  * revision. These are in key order, because sorting them by revision would be unbounded work.
- * 2. The changes from the compacted revision on, in log order.
+ * 2. The change log: all changes from the compacted revision on, in the order in which they were
+ * made.
+ *
  * A change is located by its `revision` and by `sub`, its position within that revision. A cursor
- * has a `key` only while it is in the first section.
+ * marks where the next page starts. It has a `key` only while it is in the first section.
  */
 export class ChangeLister {
   /** The result: the ids of the key versions selected for this page. */
   readonly selectedVersions: number[] = [];
   readonly #store: VersionStore;
   readonly #selection: ChangeSelection;
-  /** The oldest and the newest revision whose changes may be listed from the log. */
+  /** The oldest and the newest revision to list from the change log. */
   readonly #firstRevision: number;
   readonly #lastRevision: number;
   readonly #workLimit: number;
@@ -94,10 +97,12 @@ export class ChangeLister {
   }
 
   /**
-   * Adds the versions whose keys are in the range. If it stops early, it returns a cursor at the
-   * first unprocessed version, with `cursorSubOffset` added to the cursor's `sub`.
-   * Pass 1 when listing newest first. Such a listing resumes strictly before the cursor, so with 0
-   * it would skip that version.
+   * Adds the versions whose keys are in the range. If the page fills up or its work budget runs
+   * out, returns a cursor that resumes at the first unprocessed version.
+   *
+   * `cursorSubOffset` is added to that cursor's `sub`. Pass 1 when listing newest first: such a
+   * listing excludes the cursor's own position, so the cursor must point just past the unprocessed
+   * version.
    */
   #addMatching(versions: Iterable<number>, cursorSubOffset: 0 | 1): HistoryCursor | null {
     const store = this.#store;

@@ -1,18 +1,22 @@
 import { StateHash } from "../primitives/state-hash.ts";
 
 /**
- * The check keeps one counter per revision, in chunks of this many. Chunks are allocated on demand,
- * because a damaged snapshot header may claim a huge range of revisions.
+ * `SubRevisionCheck` counts the changes of each revision. The counters are stored in chunks of this
+ * size. Chunks are allocated on demand, because a damaged snapshot header may claim a huge range of
+ * revisions.
  */
 const REVISIONS_PER_CHUNK = 256;
 
 /**
- * Checks that a snapshot's changes within each revision are numbered 0, 1, 2, … without gaps or
- * repeats. The changes arrive in key order, so their numbers come in any order.
- * Instead of storing the numbers, it counts each revision's arrivals and keeps an order-independent
- * hash. Each change adds its own number to the hash, and removes its arrival position. For example,
- * changes numbered 2, 0, 1 add those numbers and remove 0, 1, 2. So the hash ends up empty if the
- * numbering is correct.
+ * Checks a snapshot's sub-revisions: the changes within each revision must be numbered 0, 1, 2, …
+ * without gaps or repeats. The snapshot is read in key order, so the sub-revisions come in any
+ * order.
+ *
+ * Instead of storing them, the check keeps a hash of a set, to which numbers can be added and from
+ * which they can be removed in any order. For each change, it adds the sub-revision, and removes
+ * the count of that revision's changes read before. For example, the sub-revisions 2, 0, 1 add
+ * those numbers and remove 0, 1, 2. If the numbering is correct, everything cancels out and the
+ * hash ends up empty.
  */
 export class SubRevisionCheck {
   readonly #firstRevision: number;
@@ -33,8 +37,8 @@ export class SubRevisionCheck {
 
   /** Whether the revisions after `compactRevision` have all their changes. */
   get isComplete(): boolean {
-    // Expect at least one change per revision, except for the first revision, whose changes may
-    // have been freed.
+    // Expect at least one change per revision, except for the first revision, whose changes
+    // compaction may have removed.
     return (
       this.#hashAfterCompaction.isEmpty &&
       this.#lastRevision - this.#firstRevision <= this.#totalChanges
@@ -50,10 +54,7 @@ export class SubRevisionCheck {
     return !this.#hashAtCompaction.isEmpty;
   }
 
-  /**
-   * Counts the change that has the number `changeNumber` within `revision`. Returns false if the
-   * revision is out of range.
-   */
+  /** Records one change. Returns false if `revision` is out of range. */
   add(revision: number, changeNumber: number): boolean {
     if (revision < this.#firstRevision || revision > this.#lastRevision) return false;
     const offset = revision - this.#firstRevision;

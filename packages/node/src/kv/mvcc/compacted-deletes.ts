@@ -1,23 +1,27 @@
 import { countWhile } from "../primitives/binary-search.ts";
 import { keyText } from "../primitives/compare-bytes.ts";
 
-/** These two limits bound the summary of compacted deletes to about 1 MiB. */
+/**
+ * {@link CompactedDeletes} remembers deleted keys as a list of key ranges, called spans. These
+ * limits on the number of spans and the length of their keys keep the list to about 1 MiB.
+ */
 export const SPANS_MAX = 4096;
 export const SPAN_KEY_MAX_BYTES = 128;
 /**
- * The CPU cost, in work units (ports/work.ts), of recording one delete, including the amortized
- * cost of merging spans.
+ * The estimated CPU cost of recording one delete, including the amortized cost of merging spans.
+ * The unit is defined in ports/work.ts.
  */
 export const WORK_PER_SUMMARIZED_DELETE = 30;
 
 /**
  * A key range, from `first` to `last` inclusive, in which keys may have been deleted. Both bounds
- * are cut to {@link SPAN_KEY_MAX_BYTES} and converted by {@link keyText}.
+ * are truncated to {@link SPAN_KEY_MAX_BYTES}, and stored as strings that sort in byte order
+ * ({@link keyText}).
  */
 export interface DeletedSpan {
   readonly first: string;
   readonly last: string;
-  /** An upper bound on the revision of any compacted delete of these keys. */
+  /** Every compacted delete in this range happened at or before this revision. */
   readonly revision: number;
   /**
    * The delete's sub-revision, as in etcd: its position among the changes of `revision`. Null
@@ -45,8 +49,8 @@ export class CompactedDeletes {
   }
 
   /**
-   * The summary covers the deletes from this revision on. It is the revision of the last
-   * non-automatic compaction.
+   * The summary covers the deletes from this revision on. It is the revision of the last explicitly
+   * requested compaction, because only automatic compactions are summarized.
    */
   get sinceRevision(): number {
     return this.#sinceRevision;
@@ -107,11 +111,14 @@ interface Gap {
 }
 
 /**
- * Chooses `keepCount` of these consecutive gaps to keep, and removes them from `gapsToMerge`. The
- * aim is that many deletes under `a/` do not make the summary less precise for `b/`.
- * The keys are viewed as a prefix tree of bytes, so they need not contain a separator such as `/`.
- * Gaps between subtrees, such as between `a/…` and `b/…`, are kept first. The rest of `keepCount`
- * is divided equally among the subtrees. A subtree with fewer gaps than its share keeps them all.
+ * Chooses which spans stay separate: picks `keepCount` of the consecutive `gaps`, and removes them
+ * from `gapsToMerge`. The choice is spread over key prefixes, so that many deletes under `a/` do
+ * not make the summary less precise for `b/`.
+ *
+ * The keys are grouped by the first byte at which they differ, like the subtrees of a trie. No
+ * separator such as `/` is needed. The gaps between subtrees are kept first. The rest of
+ * `keepCount` is divided equally among the subtrees, and each subtree is handled recursively. A
+ * subtree with fewer gaps than its share keeps all its gaps.
  */
 function chooseGapsToKeep(gaps: readonly Gap[], keepCount: number, gapsToMerge: Set<number>): void {
   if (keepCount === 0) return;

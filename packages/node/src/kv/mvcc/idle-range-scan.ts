@@ -20,17 +20,22 @@ const EVENT_BYTES_MAX: number = 2 * 1024 * 1024;
 export type WatchedRange = Pick<WatchRequest, "key" | "rangeEnd" | "noPut">;
 
 /**
- * An incremental scan that finds the newest compacted change in a key range. If the range has not
- * changed since a watch's start revision, the watch has missed nothing. The watch can then be
- * served even though its start revision is compacted (decision 44).
- * The scan finds puts from the revisions of the range's keys. Deleted keys are gone, so the store
- * keeps an approximate summary of them, `compactedDeletes`.
- * The scan reconstructs the events of the start revision itself, which may contain a write to the
- * range. This matters for an etcd client that has received no event: the client resumes from the
- * revision at which it created the watch.
- * The scan reads keys at a fixed revision: the store's compaction revision when the scan began.
- * Each step also moves past newer changes that lie outside the range. Compacting those changes then
- * does not force the scan to restart.
+ * Lets a watch start at a compacted revision if its key range has been idle since then, because
+ * such a watch has missed nothing
+ * (docs/internals/decisions/0044-idle-watches-outlast-compaction.md). To find out, this class scans
+ * the range, in small steps, for its newest compacted change.
+ *
+ * Each key's `modRevision` shows its last put. Deleted keys leave no such trace, so the store keeps
+ * an approximate summary of them, `compactedDeletes`.
+ *
+ * The range may have changed in the start revision itself. The scan then reconstructs that
+ * revision's events, ordered by sub-revision (`sub`). An etcd client that has received no event
+ * needs this, because it resumes from the revision at which it created the watch.
+ *
+ * Keys are read at a fixed revision: the store's compaction revision when the scan began. If a
+ * newer change is compacted before the scan has examined it, the scan must restart. To avoid that,
+ * each step also reads ahead in the store's change log, up to the first change that affects the
+ * range.
  */
 export class IdleRangeScan {
   readonly #versions: VersionStore;
@@ -46,7 +51,7 @@ export class IdleRangeScan {
   /** Null once all keys are read. */
   #nextKey: Uint8Array | null = null;
   #newestChangeRevision = 0;
-  /** The versions that were put in {@link #newestChangeRevision}. */
+  /** The ids of the key versions that were written at revision {@link #newestChangeRevision}. */
   #newestPuts: number[] = [];
   /**
    * Only watches that start at or before this revision are checked against `compactedDeletes`. That

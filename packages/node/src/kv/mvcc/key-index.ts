@@ -16,8 +16,8 @@ const LOAD_FACTOR_MAX = 0.7;
 
 interface Shard {
   /**
-   * Two 32-bit words per bucket. The first is the key's record number (its slot) plus one, or 0 if
-   * the bucket is empty. The second is the key's hash.
+   * Two 32-bit words per bucket. The first is `slot + 1`, where `slot` is the position of the key's
+   * record in the store. 0 marks an empty bucket. The second word is the key's hash.
    */
   table: Int32Array;
   /** The bucket count minus one. This works as a bit mask because the count is a power of two. */

@@ -2,8 +2,8 @@ import { assert } from "../../raft/index.ts";
 import { compareBytes } from "../primitives/compare-bytes.ts";
 
 /**
- * The sorted keys are stored in chunks, called leaves. A leaf is split when it reaches this many
- * keys.
+ * Each stored key has a numeric id, called its slot. {@link KeyOrder} keeps the slots sorted by
+ * key, in arrays called leaves, as in a B-tree. A leaf is split when it reaches this many keys.
  */
 export const LEAF_MAX_KEYS = 512;
 
@@ -16,7 +16,7 @@ const MEASURED_LEAVES_MAX = 256;
 /** Upper bounds on the size of a range. */
 export interface RangeSizeBounds {
   readonly leaves: number;
-  /** The number of slots. A slot is the numeric id of a stored key, which may be a deleted key. */
+  /** The number of stored keys, including deleted keys that are still stored. */
   readonly slotCount: number;
   /** The number of live (not deleted) keys. */
   readonly liveKeyCount: number;
@@ -35,8 +35,8 @@ export interface LiveKeyTally {
 }
 
 /**
- * The part of a leaf in which a reader can cache its count of live keys. `tally` is reset to null
- * when a change to the leaf makes the count invalid.
+ * The part of a leaf that is exposed to range reads, so that they can cache the leaf's count of
+ * live keys. The cache is reset to null when a change to the leaf invalidates the count.
  */
 export interface TallyHolder {
   tally: LiveKeyTally | null;
@@ -63,8 +63,8 @@ export interface SlotKeys {
 export type KeyVisitor = (slot: number) => boolean;
 
 /**
- * Called with one run at a time, until it returns false. A run is a sequence of adjacent slots from
- * one leaf. `leaf` is null unless the run covers the whole leaf.
+ * Called for each leaf in a key range, with that leaf's slots in the range. Return false to stop.
+ * `leaf` is null unless the whole leaf is in the range.
  */
 export type RunVisitor = (slots: Uint32Array, leaf: TallyHolder | null) => boolean;
 
@@ -116,7 +116,10 @@ export class KeyOrder {
     this.#leafAt(this.#leafIndexOf(key)).tally = null;
   }
 
-  /** Removes the slot of a deleted key. The leaf's tally counts only live keys, so it stays valid. */
+  /**
+   * Removes the slot of a deleted key. The leaf's cached count includes only live keys, so the
+   * count stays valid.
+   */
   remove(slot: number, key: Uint8Array): void {
     const leafIndex = this.#leafIndexOf(key);
     const leaf = this.#leafAt(leafIndex);
@@ -162,8 +165,8 @@ export class KeyOrder {
   }
 
   /**
-   * Visits the keys from `key` up to `end`, or to the last key if `end` is null. `visit` is called
-   * with one run at a time: the slots of one leaf that are in the range. No run is empty.
+   * Visits the keys from `key` up to `end`, or to the last key if `end` is null. Calls `visit` once
+   * per leaf, with that leaf's slots in the range. Skips leaves that have no such slots.
    */
   visitRuns(key: Uint8Array, end: Uint8Array | null, visit: RunVisitor): void {
     const firstLeafIndex = this.#leafIndexOf(key);
@@ -178,7 +181,10 @@ export class KeyOrder {
     }
   }
 
-  /** Measures the range from `key` up to `end` (null: all) without visiting its keys. */
+  /**
+   * Returns upper bounds on the size of the range from `key` up to `end`, without visiting its
+   * keys. If `end` is null, the range extends to the last key.
+   */
   sizeBoundsOf(key: Uint8Array, end: Uint8Array | null): RangeSizeBounds {
     const firstLeafIndex = this.#leafIndexOf(key);
     const lastLeafIndex = end === null ? this.#leaves.length - 1 : this.#leafIndexOf(end);

@@ -5,7 +5,10 @@ import { tallyLeaf } from "./leaf-tally.ts";
 import type { RevisionPoint, VersionStore } from "./version-store.ts";
 import { NO_SLOT } from "./version-table.ts";
 
-/** The CPU cost, in work units (ports/work.ts), of entering a leaf of the sorted key index. */
+/**
+ * The estimated CPU cost of moving a scan to the next leaf of the sorted key index. Costs are
+ * counted in work units: one unit is about the cost of visiting one key. See ports/work.ts.
+ */
 export const WORK_PER_LEAF = 3;
 
 /**
@@ -43,8 +46,9 @@ export function keyAfter(key: Uint8Array): Uint8Array {
 }
 
 /**
- * Visits the version that each key in a range had at `moment`, in key order. `moment` is the point
- * just after the first `moment.sub` changes of a revision.
+ * Visits the version that each key in a range had at `moment`, in key order. One revision can
+ * contain several changes. The scan sees the first `moment.sub` changes of `moment.revision`, or
+ * all of them if `moment.sub` is Infinity.
  */
 export function visitRange(
   store: VersionStore,
@@ -56,12 +60,14 @@ export function visitRange(
 }
 
 /**
- * Like {@link visitRange}, but stops once the store's work counter has reached `workLimit`, and
- * returns the rest of the range.
- * Deleted keys stay in the index and do not count toward a request's limit, so even a small request
- * may have to scan many of them. If most keys in a leaf of the index are deleted, this function
- * therefore caches the leaf's live keys in `leaf.tally.sparseLiveSlots`. The cache serves later
- * scans that read at or after `leaf.tally.validFromRevision`.
+ * Like {@link visitRange}, but stops once `store.work`, the running total of CPU cost, reaches
+ * `workLimit`. Returns the part of the range that is left to scan, or null if the scan has ended.
+ *
+ * The scan reads the key index one leaf at a time. A leaf lists its keys by their numeric ids,
+ * called slots. Deleted keys stay in the index and do not count toward a request's limit, so even a
+ * small request may have to scan many of them. If most keys in a leaf are deleted, this function
+ * therefore caches the slots of the remaining keys in `leaf.tally`, a summary of the leaf. Later
+ * scans use that cache if they read at or after its `validFromRevision`.
  */
 export function visitRangeUntilWorkLimit(
   store: VersionStore,

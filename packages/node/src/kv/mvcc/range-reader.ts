@@ -17,21 +17,22 @@ import type { RevisionPoint, VersionStore } from "./version-store.ts";
 import { NO_SLOT } from "./version-table.ts";
 
 /**
- * The most keys and bytes in one part of a range. A range is read in parts, one per event loop
- * iteration.
+ * A large key range is read in parts, one part per event loop iteration, so that the read does not
+ * block the node. These are the maximum number of keys and of bytes in one part.
  */
 const PART_KEYS_MAX = 4096;
 const PART_BYTES_MAX: number = 256 * 1024;
 /** A result with more records than this is too large for any reply, so it is not sorted. */
 const SORTED_RECORDS_MAX = 2 * LIMITS.returnedRecords.value;
-/** The CPU cost of sorting, per record, in work units (ports/work.ts). */
+/** The estimated CPU cost of sorting, per record. ports/work.ts defines the unit. */
 export const SORT_WORK_PER_RECORD = 8;
 
 /** The records selected from a whole range. */
 export interface SelectedRecords {
   /**
-   * The selected records. Throughout this file, a `version` is the store's numeric id for one
-   * version of a key, not etcd's per-key counter.
+   * The ids of the selected records. The store gives each version of each key a numeric id.
+   * Variables named `version` in this file hold such an id, whereas a record's `version` field is
+   * etcd's per-key write counter.
    */
   readonly versionIds: readonly number[];
   /** Number of keys in the range, before the limit and filters are applied. */
@@ -40,6 +41,10 @@ export interface SelectedRecords {
   readonly more: boolean;
 }
 
+/**
+ * The options for reading one part of a range. `wantsPacked` asks for the records in a compact
+ * encoding. `countsRest` asks to keep counting keys after `limit` is reached.
+ */
 export type PartSelection = RangeSelection & Pick<RangeRequest, "wantsPacked" | "countsRest">;
 
 /** The records selected from the first part of a range. */
@@ -146,7 +151,10 @@ class PartCollector {
     return this.isAtLimit || this.scannedKeys >= PART_KEYS_MAX || this.#bytes >= PART_BYTES_MAX;
   }
 
-  /** Adds a scanned key's version, which is {@link NO_SLOT} if the key did not exist. */
+  /**
+   * Counts a scanned key, and collects its record if the request selects it. `version` is the
+   * record's id, or {@link NO_SLOT} if the key did not exist at the revision being read.
+   */
   add(version: number): void {
     this.scannedKeys += 1;
     if (version === NO_SLOT) return;

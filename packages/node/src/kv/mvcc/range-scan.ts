@@ -14,16 +14,17 @@ import type { RevisionPoint, VersionStore } from "./version-store.ts";
 import { NO_SLOT } from "./version-table.ts";
 
 /**
- * How many keys are scanned or compared before yielding to the event loop. Such a step takes one or
- * two milliseconds.
+ * How much work a scan does before it yields to the event loop. One unit of work is the cost of
+ * scanning or comparing one key. The work between two yields is a step, and takes one or two
+ * milliseconds.
  */
 const WORK_PER_STEP = 4096;
 /**
- * The keys of a range are counted in parts, so that the count can yield in between. This is the
- * most work for one part, measured in scanned keys.
+ * The most units of work for one call of `countPart`. The keys of a large range are counted in
+ * several calls, so that the scan can yield in between.
  */
 const WORK_PER_COUNTED_PART = 512;
-/** The cost of finding a position in the key index, in scanned keys. */
+/** The units of work needed to find a position in the key index. */
 const WORK_PER_SEEK = 16;
 /** Comparing this many bytes takes as long as scanning a key. */
 const BYTES_PER_WORK_UNIT = 2048;
@@ -83,8 +84,9 @@ export function* scanCompare(
 }
 
 /**
- * Selects the records of a whole range with etcd's semantics, yielding between steps. Records are
- * not copied: each is kept as the four-byte number that identifies its version in the store.
+ * Runs an etcd range query (count, filter, sort and limit), and yields to the event loop between
+ * steps. The scan copies no records. The store keeps each version of a key in a numbered slot, and
+ * the scan collects only the four-byte slot numbers.
  */
 export class RangeScan {
   readonly selection: RangeSelection;
@@ -92,10 +94,7 @@ export class RangeScan {
   count = 0;
   /** Whether the limit left out records. */
   more = false;
-  /**
-   * The selected records, as their version numbers in the store, in the order in which they are
-   * returned.
-   */
+  /** The slot numbers of the selected records, in result order. */
   versions: Uint32Array = NO_VERSIONS;
   readonly #store: VersionStore;
   readonly #endOfRevision: RevisionPoint;

@@ -14,8 +14,9 @@ import type { VersionStore } from "./version-store.ts";
 const FREE_VERSION_COST = 8;
 const UNPIN_VERSION_COST = 1 / 8;
 /**
- * The fraction of the free quota that may be used for old versions kept for a {@link RangeView}.
- * The free quota is the store's quota minus the size of the current keys and values.
+ * A {@link RangeView} keeps old versions of keys in memory while it reads. Those versions may fill
+ * at most this fraction of the store's free space, which is the quota minus the size of the current
+ * keys and values.
  */
 const HISTORY_MAX_SHARE = 3 / 4;
 /**
@@ -40,9 +41,11 @@ export interface ViewListener {
 }
 
 /**
- * A consistent view of key ranges, which can be read while newer entries are applied. Run `add`,
- * `count`, `select` and `pin` in this order, but stop if {@link loss} is set. Always finish with
- * `close`. Pinning a version of a key keeps it in memory even if it is compacted.
+ * A consistent view of key ranges, which can be read while newer entries are applied. The view pins
+ * the versions of keys that it selects: they stay in memory even if they are compacted.
+ *
+ * Run `add`, `count`, `select` and `pin` in this order, but stop if {@link loss} is set. Always
+ * finish with `close`.
  */
 export class RangeView implements PinningReader {
   /** The store's revision when the view was opened. */
@@ -102,7 +105,7 @@ export class RangeView implements PinningReader {
     return this.#store.keyCount;
   }
 
-  /** Evaluates a compare at the view's revision. Call it before {@link pin}. */
+  /** Evaluates one condition of a transaction at the view's revision. Call it before {@link pin}. */
   holds(compare: Compare): Steps<boolean> {
     return scanCompare(this.#store, compare, this.revision, this.effort);
   }

@@ -8,8 +8,11 @@ export type RecordRevisions = Pick<KeyRecord, "createRevision" | "modRevision" |
 
 /**
  * The record accessors needed for filtering and sorting. Implemented by the store, and by
- * `TransactionDraft`, which adds a transaction's uncommitted writes. A `version` argument is the
- * numeric handle of one stored record, not etcd's per-key version counter.
+ * `TransactionDraft`, which adds a transaction's uncommitted writes.
+ *
+ * The store keeps one record for each write to a key. In this file, variables named `version` or
+ * `versions` hold the numeric handles of such records. Only the record field `version` is etcd's
+ * per-key write counter.
  */
 export interface RangeSource {
   keyOf(version: number): Uint8Array;
@@ -96,15 +99,16 @@ export function* sortAndLimitInSteps(
 
 /**
  * Sorts versions by key, yielding to the event loop between steps. {@link sortAndLimitInSteps}
- * splits up only sorts by value, so this function passes each key as if it were the value. It also
- * adds 512 bytes to each key's size, so that even with tiny keys one step sorts at most 2,048
- * versions (`SORT_STEP_MAX_BYTES` / 512).
+ * works in small steps only when it sorts by value, so this function passes each key as if it were
+ * the value. It also adds 512 bytes to each key's size, so that even with tiny keys one step sorts
+ * at most 2,048 versions (`SORT_STEP_MAX_BYTES` / 512).
  */
 export function sortedByKey(
   store: VersionStore,
   versions: readonly number[],
   pacer: Pick<Pacer, "shouldYield">,
 ): Steps<number[]> {
+  /** Reads a key, and adds the estimated CPU cost of comparing it to the counter `store.work`. */
   const keyOf = (version: number): Uint8Array => {
     store.work += 4 + (store.keyBytesOf(version) >>> 8);
     return store.keyOf(version);
@@ -165,7 +169,7 @@ function fitsInOneStep(store: SizedSource, versions: readonly number[]): boolean
 }
 
 /**
- * Returns the `count` versions with the smallest ranks, sorted. Ties keep their input order. It
+ * Returns the `count` versions with the smallest sort keys, sorted. Ties keep their input order. It
  * never sorts more than `2 * count` versions at a time.
  */
 function selectSmallest<Rank>(

@@ -19,7 +19,10 @@ export interface VersionBatch extends PairRun, SnapshotRows {
   readonly rowsAt: number;
 }
 
-/** A key and its value in the oldest snapshot format (store level 1), which keeps no history. */
+/**
+ * A key and its value in the oldest snapshot format, which keeps only the newest version of each
+ * key. Stores at feature level 1 write that format.
+ */
 export interface SingleVersion extends Omit<VersionFields, "keySlot"> {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
@@ -39,11 +42,14 @@ export interface VersionTotals {
   readonly payloadBytes: number;
   readonly oldVersionBytes: number;
   readonly deletionBytes: number;
-  /** The total size of the puts at or after the compact revision, including each version's overhead. */
+  /**
+   * The total size of the puts at or after the compact revision: their keys and values, plus
+   * `VERSION_OVERHEAD_BYTES` for each put.
+   */
   readonly putBytes: number;
   /**
-   * Whether the snapshot lacks some changes of the compact revision. See
-   * {@link SubRevisionCheck.hasGapsAtCompaction}.
+   * Whether the snapshot contains only some of the changes that were made at revision
+   * `compactRevision`. See {@link SubRevisionCheck.hasGapsAtCompaction}.
    */
   readonly hasGapsAtCompaction: boolean;
 }
@@ -65,7 +71,10 @@ export class VersionCheck {
   #lastPairBytes = 0;
   #lastRevision = 0;
   #lastSubRevision = 0;
-  /** The last version's input to the state hash, or null if that version is a deletion. */
+  /**
+   * The numbers that represent the most recently read version in the state hash, or null if that
+   * version is a deletion.
+   */
   #lastHashInput: Float64Array | null = null;
   #isFirstOfKey = new Uint8Array(0);
   #versionCount = 0;
@@ -196,8 +205,8 @@ export class VersionCheck {
   }
 
   /**
-   * Adds the last version seen to the state hash, which includes only the newest version of each
-   * key.
+   * Call after all versions of a key have been read. Adds the key's newest version to the state
+   * hash, unless that version is a deletion.
    */
   #endKey(): void {
     if (this.#lastHashInput === null) return;

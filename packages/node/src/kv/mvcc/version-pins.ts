@@ -1,19 +1,21 @@
 const PIN_COUNT_CHUNK_BITS = 12;
 /**
- * Flag in a version's pin count, set once compaction has removed the version from the store's
- * history.
+ * A version is one value in a key's history. Its pin count is the number of pins by which readers
+ * keep it in memory. This flag is added to the count once compaction has removed the version from
+ * the history.
  */
 const DROPPED_FROM_HISTORY_FLAG = 0x80_00_00_00;
 /** The memory overhead of a version, besides its key and value. */
 export const VERSION_OVERHEAD_BYTES = 88;
 /**
- * The sweep is the task that frees compacted versions. A reader that is scanning the store may
- * delay the sweep until the history has grown by this many bytes since the scan began.
+ * After a compaction, a background task (the sweep) frees the compacted versions. The sweep waits
+ * for readers that are still scanning those versions. A scan may be aborted once the history has
+ * grown by this many bytes since the scan began.
  */
 const SCAN_HISTORY_GROWTH_MAX_BYTES: number = 8 * 1024 * 1024;
 /**
- * Readers are charged for compacted versions that their pins keep in memory. The charges are
- * updated whenever that memory has changed by this much.
+ * Compacted versions that are still pinned count against their readers' memory budgets. These
+ * charges are recalculated whenever the total size of such versions has changed by this much.
  */
 const CHARGE_STEP_BYTES = 64 * 1024;
 
@@ -22,16 +24,16 @@ const CHARGE_STEP_BYTES = 64 * 1024;
  * is compacted.
  */
 export interface PinningReader {
-  /** The oldest revision that it reads. */
+  /** The oldest revision that the reader needs. */
   readonly oldestRevision: number;
   /**
-   * This reader may always delay the sweep while the store, including its history, is no larger
-   * than this. `SCAN_HISTORY_GROWTH_MAX_BYTES` matters only above this size.
+   * While the store, including its history, is no larger than this, the reader's scan is never
+   * aborted to free memory. `SCAN_HISTORY_GROWTH_MAX_BYTES` applies only above this size.
    */
   readonly storeMaxBytes: number;
   /**
-   * Whether the reader is waiting for its client. A waiting reader may delay the sweep only while
-   * the store is within `storeMaxBytes`.
+   * Whether the reader is blocked on its client. A blocked reader that holds up the sweep is
+   * aborted as soon as the store exceeds `storeMaxBytes`.
    */
   readonly isWaiting: boolean;
   /** The size of the versions that it has pinned. */
@@ -44,22 +46,28 @@ export interface PinningReader {
 
 interface PinnedStore {
   readonly compactRevision: number;
+  /** The total size of all versions ever overwritten or deleted, including those already freed. */
   readonly supersededBytes: number;
+  /** The total size of the current keys and values. */
   readonly payloadBytes: number;
+  /** The total size of the overwritten or deleted versions that are not freed yet. */
   readonly oldVersionBytes: number;
+  /** The store's list of changes. `end` grows by one with each change. */
   readonly changes: { readonly end: number };
   bytesOf(version: number): number;
 }
 
 /**
  * Keeps compacted key versions in memory while a reply that contains them is being sent.
+ *
  * A reader first scans the store to select versions. Scanning takes only CPU time, so the sweep
- * waits for it. The reader then pins the selected versions, and the sweep continues. A compacted,
- * pinned version no longer counts as history or against the quota, but is freed only once it has
- * been sent.
+ * waits for the scan before it frees anything that the reader needs. The reader then pins the
+ * selected versions, and the sweep continues. A pinned version that is compacted leaves the
+ * history, and no longer counts against the store's quota. Its memory is freed once it has been
+ * sent.
  */
 export class VersionPins {
-  /** The number of versions that only pins keep in memory. */
+  /** The number of versions that are compacted but still pinned. */
   pinnedOnlyCount = 0;
   readonly #store: PinnedStore;
   readonly #free: (version: number) => void;
@@ -75,7 +83,7 @@ export class VersionPins {
     PinningReader,
     { readonly supersededBytes: number; readonly changesEnd: number }
   >();
-  /** The size of the versions that only pins keep in memory. */
+  /** The total size of the versions that are compacted but still pinned. */
   #retainedBytes = 0;
   #chargedBytes = 0;
 

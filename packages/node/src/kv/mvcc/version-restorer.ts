@@ -12,7 +12,10 @@ import type { SingleVersion, RevisionSpan, VersionBatch, VersionTotals } from ".
 import type { VersionTable } from "./version-table.ts";
 import { NO_SLOT } from "./version-table.ts";
 
-/** The components of a version store. All must be empty before a snapshot is restored. */
+/**
+ * The data structures of the MVCC store. Keys and their versions are rows in tables, and a row's
+ * number is called its slot. All structures must be empty before a snapshot is restored.
+ */
 export interface VersionStoreTables {
   readonly versions: VersionTable;
   readonly values: ValueSlabs;
@@ -38,7 +41,10 @@ export class VersionRestorer {
   #locations = new Float64Array(0);
   #versionCount = 0;
   #lastVersionSlot = NO_SLOT;
-  /** The versions that belong in the change log. */
+  /**
+   * The slots of the versions written at or after the compaction revision. `finish` adds them to
+   * the change log, the store's list of writes in revision order.
+   */
   #changeLogVersions: Uint32Array;
   #changeLogCount = 0;
 

@@ -26,8 +26,9 @@ import { NO_SLOT, VersionTable } from "./version-table.ts";
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 /**
- * A point in the store's history: just after the first `sub` changes of `revision`. A `sub` of
- * Infinity means after all of that revision's changes.
+ * A point in the store's history. One revision can contain several changes, and `sub` (etcd's
+ * sub-revision) says how many of the changes of `revision` come before this point. Infinity means
+ * all of them.
  */
 export interface RevisionPoint {
   readonly revision: number;
@@ -68,27 +69,34 @@ interface KeyValuePair {
 }
 
 /**
- * The minimum size of a key-value pair that counts towards `grownBytes`. A higher `grownBytes`
- * postpones the next snapshot, so entries stay in the log for longer. Small pairs are excluded,
- * because their log entries cost much more memory and startup time than their size suggests.
+ * A key-value pair of at least this size counts as large. Storing large pairs postpones the next
+ * snapshot (see `grownBytes`), so entries stay in the log for longer. Small pairs do not postpone
+ * the snapshot, because their log entries cost much more memory and startup time than their size
+ * suggests.
  */
 const LARGE_PAIR_BYTES = 1024;
 /**
- * The CPU cost of one operation on a version: adding it, freeing it or building its record. It is
- * in the work units of ports/work.ts, and excludes the cost per byte.
+ * The estimated CPU cost of adding a version, freeing it or building its record, without the cost
+ * per byte. One unit of work is about 50 ns (see ports/work.ts).
  */
 const WORK_PER_VERSION = 40;
 
 /**
  * The MVCC storage: every version of every key since the last compaction, plus the newest version
- * before it. A `version` here is the numeric id of one version, and a `slot` is the id of a key.
+ * before it. A `version` parameter is the numeric id of one version, and a `slot` is the numeric id
+ * of a key. For both kinds of id, {@link NO_SLOT} means "none".
+ *
  * The data lives outside the JavaScript heap and grows in chunks, so a million keys are a few
  * thousand objects to the garbage collector. Versions are immutable. A snapshot or a reader of an
  * old revision therefore needs no copy, as long as the versions are not freed meanwhile.
  */
 export class VersionStore {
+  /** Keeps compacted versions in memory while a reply that contains them is being sent. */
   readonly pins: VersionPins = new VersionPins(this, (version) => this.#releaseMemory(version));
-  /** The work units spent on this store so far. Callers add the cost of their own processing. */
+  /**
+   * The estimated CPU time spent on this store so far, in units of about 50 ns. Callers add the
+   * cost of their own processing.
+   */
   work = 0;
   /**
    * A summary of the deletes that compaction has discarded, used to prove to a watch that its range
@@ -98,6 +106,7 @@ export class VersionStore {
   /** The write time and author to record in the versions that are added next. */
   stamp: Stamp = NO_STAMP;
   readonly #versions = new VersionTable();
+  /** Skip pointers into each key's list of versions, which speed up reads of old revisions. */
   readonly #shortcuts = new VersionShortcuts(this.#versions);
   readonly #values: ValueSlabs = new ValueSlabs({
     locationOf: (version) => this.#versions.locationOf(version),
@@ -162,7 +171,7 @@ export class VersionStore {
     return this.#totalsBeforeHiddenWrites?.deletionBytes ?? this.#deletionBytes;
   }
 
-  /** The sum of {@link putBytesOf} over the {@link changes}. */
+  /** The memory that the puts in {@link changes} take, including overhead. */
   get putBytes(): number {
     return this.#totalsBeforeHiddenWrites?.putBytes ?? this.#putBytes;
   }
@@ -648,7 +657,10 @@ export class VersionStore {
     }
   }
 
-  /** Moves a version that is being replaced from the payload to the history. */
+  /**
+   * Call when `version` is being replaced. Removes the version from the state hash and from the
+   * totals of existing keys, and counts it as an old version.
+   */
   #supersede(version: number): void {
     if (this.#versions.isDeletion(version)) return;
     const location = this.#versions.locationOf(version);

@@ -9,13 +9,13 @@ const CHUNK_SLOTS = 1 << CHUNK_BITS;
 /**
  * The size of a slot, which holds the metadata of one version of a key. Its fields, by byte offset:
  * - 0, 8, 16 (f64): createRevision, modRevision, version
- * - 24 (f64): the location, which says where the key and value are stored
- * - 32, 36 (u32): the value's CRC, the key's digest
- * - 40 (u32): `keySlot`, the number that identifies the key
+ * - 24 (f64): the location of the key and value bytes
+ * - 32, 36 (u32): the value's CRC, the key's hash (`keyDigest`)
+ * - 40 (u32): the key's numeric id (`keySlot`), which is not a slot of this table
  * - 44 (u32): the previous version's slot plus one, or 0 if there is none
  * - 48, 52 (u32): the lease id (high and low word)
  * - 56 (u32): the sub-revision, which is the change's position within its revision
- * - 60, 64 (u32): the stamp, which encodes the write's time and author (high and low word)
+ * - 60, 64 (u32): the write's time and user, packed into 64 bits (`stampHigh`, `stampLow`)
  */
 const SLOT_BYTES = 68;
 /** No such slot. */
@@ -30,14 +30,17 @@ export interface VersionFields extends Stamp {
   readonly valueCrc: number;
   readonly keyDigest: number;
   readonly keySlot: number;
-  /** Both words are 0 for no lease. */
+  /** The high and low 32 bits of the lease id. Both are 0 if the key has no lease. */
   readonly leaseHigh: number;
   readonly leaseLow: number;
   /** The sub-revision: 0 for the first change of its revision, 1 for the second, … */
   readonly sub: number;
 }
 
-/** A buffer with a snapshot's version rows. The size of a row depends on the snapshot's format. */
+/**
+ * Version metadata as a snapshot stores it: one row per version. The size of a row depends on the
+ * snapshot's format.
+ */
 export interface SnapshotRows {
   readonly view: DataView;
   readonly rowBytes: number;

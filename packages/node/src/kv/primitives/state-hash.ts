@@ -2,7 +2,10 @@ const LOW_SEED = 0x9e3779b9;
 const HIGH_SEED = 0x85ebca6b;
 const TWO_POW_32: number = 2 ** 32;
 
-/** The contribution of some elements to a {@link StateHash}. */
+/**
+ * The summed hashes of a group of elements. With these sums, the whole group can be added to or
+ * removed from a {@link StateHash} at once.
+ */
 export interface HashSums {
   readonly low: number;
   readonly high: number;
@@ -39,7 +42,10 @@ export class StateHash {
     this.#high = (this.#high - this.#elementHigh) >>> 0;
   }
 
-  /** Computes the contribution of `elements`, to be added with {@link addSums}. */
+  /**
+   * Sums the hashes of `elements`, without adding the elements to the set. To add them, pass the
+   * result to {@link addSums}.
+   */
   sumsOf(elements: Iterable<Float64Array>): HashSums {
     let low = 0;
     let high = 0;

@@ -230,8 +230,7 @@ export class KvRestorer implements StateRestorer {
     this.#state.appliedIndex = reader.safeInteger();
     const { revision } = this.#state;
     const hasMvcc = hasFeature(this.#state, "mvcc");
-    // The oldest data format, store level 1, has no MVCC. It keeps only the newest value of each
-    // key.
+    // The oldest data format has no MVCC. It keeps only the newest value of each key.
     const compactRevision = hasMvcc ? reader.safeInteger() - 1 : revision > 0 ? revision : -1;
     if (compactRevision > revision) {
       throw damagedSnapshotError("it was compacted at a later revision than its own");
@@ -295,8 +294,8 @@ export class KvRestorer implements StateRestorer {
   }
 
   #readAccess(reader: RecordReader): void {
-    // Store levels below 5 have no users or roles, so their state hash would not cover this record.
-    // Reject it, because it could not be verified.
+    // Data formats before level 5 have no users or roles, so their state hash would not cover this
+    // record. Reject the record, because it could not be verified.
     if (!hasFeature(this.#state, "access")) throw damagedSnapshotError("its format has no users");
     this.#state.access = new AccessState(readRecords(reader));
   }
@@ -415,6 +414,10 @@ function readSingleVersion(reader: RecordReader): SingleVersion {
   };
 }
 
+/**
+ * Reads the start of a snapshot, and returns its store level: the version of the cluster's data
+ * format.
+ */
 function readLevel(view: DataView): StoreLevel {
   if (view.getUint32(0) !== MAGIC) {
     throw new KvSnapshotError("foreign", "the data is not a snapshot of a key-value store");

@@ -57,10 +57,12 @@ const FIRST_BLOCK_BYTES = 4 * 1024;
 const FIRST_KEY: Uint8Array = new Uint8Array(1);
 
 /**
- * A snapshot of the store at one revision, written while newer entries are applied. Key versions
- * are immutable, and are not compacted until the snapshot ends. So the snapshot scans the keys in
- * order and skips newer versions. Sessions are mutable. If a session is about to change before it
- * is written, its old state is saved. That copy is called a preimage.
+ * A snapshot of the store at one revision, written block by block while newer entries are applied.
+ *
+ * Key versions are immutable, and are not compacted until the snapshot ends. So the snapshot scans
+ * the keys in order and skips newer versions. Sessions are mutable. If a session is about to change
+ * before it is written, the snapshot saves a copy of its old state.
+ *
  * The snapshot's contents depend on the store's level, which is the version number of its data
  * format.
  */
@@ -71,15 +73,18 @@ export class KvSnapshot implements StateSnapshot {
   /** Whether the store is at level 1, which keeps no history of keys. */
   readonly #isLevel1: boolean;
   readonly #formatVersion: number;
-  /** The random ids that successive leaders have committed, by which clients detect a restore. */
+  /**
+   * Each new leader commits a random id, called an epoch. Clients compare epochs to detect that the
+   * cluster was restored from a backup.
+   */
   readonly #epochs: readonly Epoch[];
   /** Users and roles. Null below store level 5. */
   readonly #access: AccessState | null;
   readonly #servesEtcd: boolean;
   /**
-   * A copy of the store's summary of deletions older than the compaction revision. The summary may
-   * still lack deletions that have not been freed from memory. The key scan adds those to this
-   * copy. Null if the snapshot omits the summary.
+   * The key ranges that had deletions before the compaction revision, copied from the store's
+   * summary. The store adds a deletion to its summary only when it frees the deletion from memory,
+   * so the key scan adds the remaining ones to this copy. Null if the snapshot omits the summary.
    */
   readonly #compactedDeletes: CompactedDeletes | null;
   /** The encoded list of users who have written keys. Null below store level 8. */
@@ -183,6 +188,10 @@ export class KvSnapshot implements StateSnapshot {
     return block.finishBlock();
   }
 
+  /**
+   * Waits for the embedding application to supply more of its state. Returns null if there is no
+   * need to wait.
+   */
   fill(clock: Clock): Promise<void> | null {
     return this.#stage === "application" ? (this.#application?.fill(clock) ?? null) : null;
   }
@@ -441,6 +450,10 @@ function writeRevisionsAndVersion(view: DataView, at: number, fields: VersionFie
   setSafeInteger(view, at + 16, fields.version);
 }
 
+/**
+ * Writes the fixed-size metadata of one key version. `sub` is its sub-revision. Newer formats add a
+ * stamp: the time and author of the write, packed into two 32-bit words.
+ */
 function writeVersionRow(
   view: DataView,
   at: number,

@@ -13,12 +13,12 @@ import { NO_OWNER } from "../access/rights.ts";
 type LeaseState = Pick<KvState, "leases" | "versions">;
 
 const SHOWN_KEY_MAX_BYTES = 80;
-/** The estimated CPU cost of checking one key, in the work units of ports/work.ts. */
+/** The estimated CPU cost of checking one key. ports/work.ts defines the unit. */
 const KEY_CHECK_WORK = 8;
 
 /**
- * The refusal to list leases when checking the user's permission on every leased key would block
- * the event loop.
+ * Listing leases requires a permission check on every leased key. This error is returned when there
+ * are so many leased keys that the checks would block the event loop.
  */
 const TOO_MANY_LEASED_KEYS: StoreRefusal = {
   code: "permissionDenied",
@@ -26,8 +26,9 @@ const TOO_MANY_LEASED_KEYS: StoreRefusal = {
 };
 
 /**
- * Cached results of {@link coversAllLeases}, valid while the store's change log still ends at
- * position `changeLogEnd`.
+ * Cached results of {@link coversAllLeases}. `changeLogEnd` is the end position of the store's
+ * change log when the results were computed. A write moves that position, which invalidates the
+ * results.
  */
 const LEASE_COVERAGE_CACHE = new WeakMap<
   LeaseState["leases"],
@@ -183,7 +184,7 @@ function rangeText(range: KeyRange): string {
   return `every key from ${quotedKey(range.key)} ${end === null ? "on" : `up to ${quotedKey(end)}`}`;
 }
 
-/** A key as a message shows it: quoted, escaped and shortened. */
+/** Formats a key for an error message: quoted, escaped and shortened. */
 export function quotedKey(key: Uint8Array): string {
   return `"${visibleStart(key, SHOWN_KEY_MAX_BYTES)}"`;
 }

@@ -30,15 +30,19 @@ export interface TimedRevision {
   readonly timeMs: number;
 }
 
-/** What a snapshot holds. `current` leaves out the history, as if the store had just been compacted. */
+/**
+ * What a snapshot holds. `whole` includes the old versions of keys. `current` leaves them out, as
+ * if the store had just been compacted.
+ */
 export type SnapshotContent = "whole" | "current";
 
-/** Everything that applying an entry depends on. */
+/** The replicated state of the key-value store: all the data that applying a log entry depends on. */
 export class KvState {
   readonly hash: StateHash = new StateHash();
   readonly versions: VersionStore = new VersionStore(this.hash);
   readonly sessions: SessionTable = new SessionTable(this.hash);
   readonly leases: LeaseTable = new LeaseTable(this.hash);
+  /** Tells a long computation when to yield to the event loop. */
   readonly pacer: Pacer = new Pacer(this.versions);
   /** The cluster's data format version, which determines the features that the store supports. */
   level: StoreLevel = 1;
@@ -47,7 +51,7 @@ export class KvState {
    * store to revision 1.
    */
   revision = 0;
-  /** Whether a member serves etcd's API, as a leader last recorded it. */
+  /** Whether any member serves etcd's API. The leader updates this flag through a log entry. */
   servesEtcd = false;
   /**
    * The cluster's replicated clock: the highest timestamp of any applied command. Session and lease
@@ -62,7 +66,9 @@ export class KvState {
    * so a snapshot need not copy it.
    */
   epochs: readonly Epoch[] = [];
+  /** Users, roles and security settings. */
   access: AccessState = new AccessState();
+  /** Numbers the users who have written keys, so that each write can record its user compactly. */
   readonly authors: Authors = new Authors();
   /**
    * The revision and time of the first command that carried a wall-clock time. Commands from before
@@ -83,8 +89,9 @@ export class KvState {
   }
 
   /**
-   * Sets the time to record with an entry's writes. Call it before the writes. It also clears the
-   * author (the user recorded with each write), which {@link setWriteAuthor} sets.
+   * Each write is stored with a stamp, which holds its time and its author (the user who made it).
+   * This sets the time and clears the author. Call it before a log entry's writes, and before
+   * {@link setWriteAuthor}.
    */
   setWriteTime(timeMs = 0): void {
     if (hasFeature(this, "stamps")) this.versions.stamp = packStamp(timeMs, NO_AUTHOR);
@@ -159,6 +166,7 @@ export class KvState {
     this.epochs = [...this.epochs.slice(1 - EPOCHS_MAX), { number, id, revision: this.revision }];
   }
 
+  /** Records whether any member serves etcd's API. */
   markEtcdApi(isServed: boolean): void {
     this.servesEtcd = isServed;
     // Skip revision 0: to etcd's clients it means "now" or "no such key", so it cannot identify a
@@ -178,7 +186,7 @@ export class KvState {
     return created;
   }
 
-  /** Deletes an existing key. `version` is the slot of the key's newest record in {@link versions}. */
+  /** Deletes an existing key. `version` is the id of the key's newest version in {@link versions}. */
   delete(version: number, revisionPoint: RevisionPoint): void {
     this.#detachFromLease(version);
     this.versions.delete(version, revisionPoint);

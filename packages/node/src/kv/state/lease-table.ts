@@ -7,7 +7,10 @@ import { inOrder } from "../primitives/in-order.ts";
 import { leaseWords } from "../primitives/lease-id.ts";
 import type { StateHash } from "../primitives/state-hash.ts";
 
-/** Marks an input to the state hash as a lease, to tell it from other kinds of record. */
+/**
+ * Replicas compare their states by a hash over all records. This tag starts each lease's input to
+ * that hash, to distinguish leases from other kinds of record.
+ */
 const LEASE_HASH_TAG = 3;
 
 /**
@@ -26,6 +29,7 @@ export interface Lease {
   readonly endsAtMs: number;
 }
 
+/** A lease with its owner: the user or admin who created it, or `NO_OWNER`. */
 export interface OwnedLease extends Lease {
   readonly owner: OwnerId;
 }

@@ -32,17 +32,17 @@ const RESPONSE_HASH_TAG = 2;
 const OWNER_HASH_TAG = 4;
 
 /**
- * Response maps are shrunk only while there are more than this many sessions. A map at full size
- * takes 2 KiB, which is affordable for fewer sessions. Not shrinking it saves a busy session from
- * growing it again.
+ * A session's `responses` map keeps its capacity when entries are deleted, and can take 2 KiB. With
+ * more sessions than this, the maps are shrunk to save memory. With fewer, the memory is
+ * affordable, and busy sessions avoid regrowing their maps.
  */
 const TRIM_ABOVE_SESSION_COUNT = 1000;
 
 /** A client's session in the replicated state. */
 export interface Session {
   /**
-   * A random number. In a store whose data format version (its level) is below 3, it is instead the
-   * index of the log entry that opened the session.
+   * A random number. Before data format version 3 (`level` < 3), it is instead the index of the log
+   * entry that opened the session.
    */
   readonly id: number;
   readonly owner: OwnerId;
@@ -55,8 +55,8 @@ export interface Session {
    */
   readonly lastActiveMs: number;
   /**
-   * The client numbers its changes with increasing serials. It has acknowledged the responses to
-   * all changes with a serial below this.
+   * The client gives each write an increasing serial number. It has acknowledged the responses to
+   * all writes with a serial number below this.
    */
   readonly ackedBelow: number;
   readonly responses: Pick<SequenceMap<ChangeResult>, "get" | "size" | "entries">;
@@ -81,15 +81,15 @@ export interface CommandTime {
 }
 
 /**
- * Client sessions (Diss. §6.3). A session keeps the response to each change until the client
- * acknowledges it, so a change that appears twice in the log takes effect once. The table is
- * deterministic: it measures time by the timestamps that leaders write into the log, never by the
- * local clock.
+ * Client sessions (Raft dissertation §6.3). A session keeps the response to each write until the
+ * client acknowledges it, so a write that appears twice in the log takes effect once. The table is
+ * deterministic: it measures time by the timestamps that leaders put in the log, never by the local
+ * clock.
  */
 export class SessionTable {
   /**
-   * The bytes that the user's application returned for its commands. A session's `responses` record
-   * only that such a command was applied.
+   * The results that a user-defined state machine (an application) returned for its commands. A
+   * session's `responses` record only that such a command was applied.
    */
   readonly applicationReplies: ReplyCache = new ReplyCache();
   /** Least recently active first. */
@@ -123,8 +123,8 @@ export class SessionTable {
   }
 
   /**
-   * The number of stored responses that exceed their session's allowance, summed over all sessions.
-   * Each session's allowance is {@link GUARANTEED_REPLIES_PER_SESSION}.
+   * Each session may always store {@link GUARANTEED_REPLIES_PER_SESSION} responses. This counts the
+   * responses stored beyond that number, summed over all sessions.
    */
   get excessReplyCount(): number {
     return this.#extraReplies;
@@ -168,14 +168,14 @@ export class SessionTable {
     return this.#find(id)?.owner ?? null;
   }
 
-  /** The stored response to a change, if there is one. It does not mark the session as active. */
+  /** The stored response to a write, if there is one. It does not mark the session as active. */
   responseTo({ sessionId, serial }: SessionOperation): ChangeResult | undefined {
     return this.#find(sessionId)?.responses.get(serial);
   }
 
   /**
-   * Whether the session would accept this change at `clusterTimeMs`: the session is alive and not
-   * full, and the change is not a duplicate.
+   * Whether the session would accept this write at `clusterTimeMs`: the session has not expired, it
+   * has room for another response, and the write is not a duplicate.
    */
   wouldAccept({ sessionId, serial, ackedBelow }: SessionOperation, clusterTimeMs: number): boolean {
     const session = this.#find(sessionId);
@@ -222,7 +222,7 @@ export class SessionTable {
     return session;
   }
 
-  /** Stores the response to a change. Call {@link touch} first. */
+  /** Stores the response to a write. Call {@link touch} first. */
   storeResponse(id: number, serial: number, response: ChangeResult): void {
     const session = this.#find(id);
     if (session === undefined) return;
@@ -372,7 +372,9 @@ export interface ResponseFields {
   readonly revision: number;
   /**
    * A value that depends on the response's kind:
-   * - put, deleted, txn: 1 if it created, deleted or changed a key, respectively. Otherwise 0.
+   * - put: 1 if the key was created, otherwise 0.
+   * - deleted: 1 if a key was deleted, otherwise 0.
+   * - txn: 1 if a key was changed, otherwise 0.
    * - conditionFailed: the key's current revision.
    * - leaseGranted: the TTL in ms.
    * - refused: the position of the error code in `STORABLE_ERROR_CODES`.

@@ -9,8 +9,8 @@ export interface StoreLimits {
    */
   readonly maxBytes: number;
   /**
-   * Limits the number of tiny keys: the store counts against the quota as at least `keyCount *
-   * keyMinBytes` bytes. Default: 0.
+   * Keeps a store from holding a huge number of tiny keys. The size that counts against the quota
+   * is at least `keyCount * keyMinBytes`. Default: 0.
    */
   readonly keyMinBytes?: number;
   /**
@@ -23,8 +23,8 @@ export interface StoreLimits {
   /** History above this size is compacted early, regardless of `historyRevisions` and `historyMs`. */
   readonly historyBytes: number;
   /**
-   * The most conditions, or operations in one branch, that this node allows in a transaction.
-   * Default: 128.
+   * The maximum number of conditions in a transaction, and of operations in each of its branches,
+   * like etcd's `--max-txn-ops`. Default: 128.
    */
   readonly maxTxnOps?: number;
 }
@@ -59,17 +59,20 @@ export function overQuotaAllowanceBytes({ maxBytes }: Pick<StoreLimits, "maxByte
 }
 
 /**
- * The number of stored replies that every client session is guaranteed, so that each client can
- * make progress. To deduplicate retries, the store keeps a write's reply until the client
- * acknowledges it.
+ * To deduplicate retries, the store keeps each write's reply until the client acknowledges it. The
+ * total number of stored replies is limited. Each client session may store this many regardless of
+ * that limit, so that every client can make progress.
  */
 export const GUARANTEED_REPLIES_PER_SESSION = 4;
 
 /**
  * Limits on the number of leases and of stored replies. `extraReplies` is shared by all sessions,
  * on top of each session's {@link GUARANTEED_REPLIES_PER_SESSION}. Leases and replies do not count
- * towards the quota, but both limits scale with it. The divisors assume 330 bytes of heap per
- * lease, 130 per reply, and a heap that grows to four times its live size.
+ * towards the quota, but both limits scale with it to bound their memory use.
+ *
+ * The numbers 4096 and 2048 below assume that a lease takes 330 bytes of heap and a reply takes
+ * 130. They also assume that, between garbage collections, the heap grows to four times the size of
+ * its live objects.
  */
 export function leaseAndReplyLimits({ maxBytes }: Pick<StoreLimits, "maxBytes">): {
   readonly leases: number;

@@ -1,10 +1,12 @@
 /*
  * A fast path for transactions of the form "if this key is unchanged, put or delete it, else read
- * it". Kubernetes sends almost only this form, and so does our client library for `update` and for
- * locks.
+ * it". Nearly all transactions from Kubernetes have this form. Our client library also uses it for
+ * `update` and for locks.
+ *
  * The general path, `TransactionRun`, plans a transaction, buffers its writes, and yields to the
- * event loop. None of that is needed here: these transactions are too small to reach a cost limit,
- * and no step follows the write.
+ * event loop. None of that is needed here: these transactions are too small to exceed the limits on
+ * a transaction's work, and no later step has to see the write.
+ *
  * Both paths must give exactly the same result, because members on an older release apply the same
  * entry with `TransactionRun`.
  */
@@ -42,8 +44,9 @@ export function isConditionalWrite(transaction: Transaction): transaction is Con
 }
 
 /**
- * A branch may start with a count-only read. When our client puts a key with a lease, it adds such
- * a read to learn whether the key is new.
+ * Whether a branch has at most one single-key step, optionally preceded by a count-only read. That
+ * read is allowed because our client adds one when it puts a key with a lease, to learn whether the
+ * key is new.
  */
 function isSimpleBranch(steps: readonly Operation[]): boolean {
   const first = steps[0];
@@ -58,8 +61,9 @@ function isOneKeyAtCurrentRevision(step: Operation): boolean {
 }
 
 /**
- * Applies a transaction on the fast path. Returns null, and changes nothing, if the transaction has
- * another form or might be refused. The caller increments the revision.
+ * Applies a transaction on the fast path. Returns null, and changes nothing, if the transaction
+ * does not fit the fast path or might fail with an error. The caller must then use the general
+ * path. This function does not increment the store's revision; the caller does.
  */
 export function applyConditionalWrite(
   state: KvState,
@@ -81,6 +85,11 @@ export function applyConditionalWrite(
   return { hasChanged, answer: { succeeded, responses } };
 }
 
+/**
+ * Whether the put might fail: it reuses the value or lease of a missing key, or its lease has ended
+ * or can hold no more keys. `versions.find` returns the slot where a key's current version is
+ * stored, or `NO_SLOT` if the key is missing.
+ */
 function mayBeRefused({ versions, leases, clusterTimeMs }: KvState, put: PutOperation): boolean {
   const { key, lease, ignoreValue, ignoreLease } = put;
   if ((ignoreValue || ignoreLease) && versions.find(key) === NO_SLOT) return true;

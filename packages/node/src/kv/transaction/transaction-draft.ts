@@ -13,8 +13,9 @@ import { RecordSet } from "./record-set.ts";
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 /**
- * The CPU cost of handling one record, such as marking it as deleted or finding its lease. Costs
- * are counted in work units (ports/work.ts), to decide when to yield to the event loop.
+ * The estimated CPU cost of handling one record, such as marking it as deleted or finding its
+ * lease. Costs are added to the store's `work` counter, from which the `Pacer` decides when to
+ * yield to the event loop. See ports/work.ts for the unit.
  */
 const WORK_PER_RECORD = 4;
 const WORK_PER_INDEXED_PUT = 30;
@@ -23,8 +24,8 @@ const WORK_PER_INDEXED_PUT = 30;
 interface DraftPut {
   readonly operation: PutOperation;
   /**
-   * The number of the stored record that this put replaces, or {@link NO_SLOT} if there is none. It
-   * is set by `#updateIndex`.
+   * The number that identifies the stored record that this put replaces, or {@link NO_SLOT} if the
+   * key is absent. Set by `#updateIndex`.
    */
   replacedVersion: number;
 }
@@ -33,8 +34,12 @@ interface DraftPut {
  * The store as a transaction sees it: a stored revision, overlaid with the transaction's own
  * writes. The store changes only at {@link commit}, so the transaction can still be refused after
  * its whole reply has been built.
- * A record is one version of a key, and is identified by a number. Stored records are numbered from
- * 0 up. {@link NO_SLOT} (-1) means no record. The draft's own puts are numbered -2, -3, and so on.
+ *
+ * A record is one version of a key, and is identified by a number. For a stored record, that number
+ * is its slot (position) in the store, from 0 up. {@link NO_SLOT} (-1) means no record. The draft's
+ * own puts are numbered -2, -3, and so on.
+ *
+ * Slow methods are generators (`Steps`), so that they can pause and let the event loop run.
  */
 export class TransactionDraft implements SizedSource {
   /**
@@ -197,6 +202,7 @@ export class TransactionDraft implements SizedSource {
       : operation.value;
   }
 
+  /** The size of the record's key and value, in bytes. */
   bytesOf(record: number): number {
     if (record > NO_SLOT) return this.#store.bytesOf(record);
     return this.keyOf(record).length + this.viewOf(record).length;

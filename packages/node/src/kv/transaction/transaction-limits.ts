@@ -27,12 +27,12 @@ export interface CostLimits {
 }
 
 /**
- * A transaction's conditions and deletes may scan the whole store this many times for free. Any
- * further keys that they scan count towards `LIMITS.rescannedKeys`.
+ * Together, a transaction's conditions and deletes may scan this many times the number of keys in
+ * the store. Only the keys scanned beyond that count towards `LIMITS.rescannedKeys`.
  */
 export const UNCHARGED_FULL_SCANS = 3;
 
-/** The limits below store level 7. */
+/** The limits for stores below level 7, which lack the `largeRevisions` feature. */
 export const LEGACY_LIMITS: CostLimits = {
   operations: LIMITS.transactionOperations.value,
   countsEveryScan: true,
@@ -150,8 +150,8 @@ export function exceedsFrame({ records, recordBytes }: TransactionCost): boolean
 }
 
 /**
- * The messages say "request" and not "transaction", because the client also sends a plain
- * deleteRange as a transaction.
+ * Builds the refusal for an exceeded limit. `limitText` should say "request" and not "transaction",
+ * because the client also sends a plain deleteRange as a transaction.
  */
 function tooLarge(limitText: string, mayReturnPrevKv = false): StoreRefusal {
   const prevKvHint = mayReturnPrevKv ? ", or delete without previous values (prev_kv, prevKv)" : "";

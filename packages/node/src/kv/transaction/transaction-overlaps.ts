@@ -1,7 +1,10 @@
 /*
- * Finds a key that a transaction would change twice, in O(n log n). The rule is etcd's: go through
- * a branch's deletes, then its nested transactions, then its puts. A put conflicts with every
- * earlier put or delete of its key, unless they are in opposite branches of one transaction.
+ * Finds a key that a transaction would change twice, in O(n log n). A branch is a transaction's
+ * `success` or `failure` list of operations.
+ *
+ * The rule is etcd's: go through a branch's deletes, then its nested transactions, then its puts. A
+ * put conflicts with every earlier put or delete of its key. The two branches of one transaction
+ * never conflict with each other, because only one of them runs.
  */
 import type { KeyRange, Operation } from "@quorate/wire";
 import { countWhile } from "../primitives/binary-search.ts";

@@ -38,8 +38,9 @@ interface Plan {
 export interface TransactionOutcome {
   readonly hasChanged: boolean;
   /**
-   * Null if the reply would not fit into a frame. That happens only at store level 2; later levels
-   * refuse such a transaction. The store level is the version of the store's data format.
+   * The transaction's reply, or null if the reply would not fit into one network frame. Null occurs
+   * only at store level 2, that is, version 2 of the store's data format. Later levels refuse such
+   * a transaction.
    */
   readonly answer: TransactionAnswer | null;
 }
@@ -67,11 +68,12 @@ export const LEASE_IS_FULL: StoreRefusal = {
 };
 
 /**
- * One execution of a transaction. All conditions, including nested ones, see the store as
- * it was before the transaction. Reads see the transaction's earlier writes.
+ * One execution of a transaction. All conditions, including nested ones, see the store as it was
+ * before the transaction. Reads see the transaction's earlier writes.
  *
- * It can be evaluated in parts, because the store changes only in {@link finish}. No other entry may
- * be applied in between.
+ * Evaluation can be spread over several turns of the event loop, because it collects the writes in
+ * a draft and leaves the store unchanged. No other log entry may be applied until {@link finish}
+ * has returned.
  */
 export class TransactionRun {
   readonly start: RunStart;
@@ -97,6 +99,10 @@ export class TransactionRun {
     this.#draft = new TransactionDraft(state, start.revision);
     this.#hasExactLimits = hasFeature(state, "exactTransactionLimits");
     this.#limits = limitsOf(state, transaction);
+    /**
+     * Conditions and deletes may scan the whole store a few times for free, so this counter starts
+     * below zero by that allowance.
+     */
     this.#cost.excessScannedKeys = -UNCHARGED_FULL_SCANS * maxKeyCountAt(state, start.revision);
     this.#evaluation = this.#run(transaction);
   }
@@ -161,7 +167,11 @@ export class TransactionRun {
     );
   }
 
-  /** Once this is true, no more records are built, since they would only waste memory. */
+  /**
+   * Whether the transaction has exceeded a cost limit or, without exact limits, the size of a
+   * frame. From then on, no more records are built for the reply, since they would only waste
+   * memory.
+   */
   get #isOverLimit(): boolean {
     return this.#hasExactLimits
       ? checkCost(this.#cost, this.#limits) !== null
@@ -172,13 +182,16 @@ export class TransactionRun {
     return this.#cost.excessScannedKeys > LIMITS.rescannedKeys.value;
   }
 
-  /** Charges the keys that a condition or a delete has scanned. */
+  /** Adds the keys that a condition or a delete has scanned to the transaction's cost. */
   #chargeScan(keys: number): void {
     if (this.#limits.countsEveryScan) this.#cost.keys += keys;
     else this.#cost.excessScannedKeys += keys;
   }
 
-  /** Charges one step, and returns whether to yield before it. */
+  /**
+   * Counts the CPU cost of one condition or operation. Returns whether to yield to the event loop
+   * before evaluating it.
+   */
   #chargeStepAndShouldYield(): boolean {
     this.#store.work += WORK_UNITS_PER_STEP;
     return this.#pacer.shouldYield;
@@ -343,10 +356,11 @@ export class TransactionRun {
 }
 
 /**
- * The number of keys at `revision`, which determines how many keys a transaction may scan. It is
- * exact for the current revision, and an upper bound for an earlier one. Only a retry uses an
- * earlier revision, and the upper bound lets it scan at least as much as the first execution could.
- * The result is the same on every member, however much history each has freed.
+ * The number of keys at `revision`, which determines how many keys a transaction may scan. The
+ * number is exact for the current revision, and an upper bound for an earlier one. Only a retry
+ * uses an earlier revision, and the upper bound lets the retry scan at least as much as the first
+ * execution could. The result is the same on every member, even if some members have not yet freed
+ * their compacted history.
  */
 function maxKeyCountAt({ versions, revision: currentRevision }: KvState, revision: number): number {
   const { keyCount, changes } = versions;

@@ -7,8 +7,9 @@ import { TracedCore } from "../../trace/traced-core.ts";
 import { FLAWED_CORES } from "./flawed-core.ts";
 
 /**
- * Replays a recorded trace on this release's Raft core. The core is restored from a checkpoint in
- * the trace, and is then fed the inputs that follow the checkpoint.
+ * Replays a recorded trace on the current version of the Raft core. A trace is a list of rows, each
+ * of which records one input to the core or one effect of an input. The core is restored from a
+ * checkpoint in the trace, and is then fed the inputs that follow the checkpoint.
  */
 export class CoreReplay {
   readonly core: TracedCore;
@@ -21,8 +22,9 @@ export class CoreReplay {
   #randomValues: number[] = [];
 
   /**
-   * `checkpoint.missingRule` names a Raft safety rule that was deliberately left out of the core
-   * that recorded the trace. If it is set, the replay uses the same flawed core.
+   * To demonstrate a Raft safety rule, a trace can be recorded on a core that deliberately omits
+   * the rule. `checkpoint.missingRule` then names the rule, and the replay uses the same flawed
+   * core.
    */
   constructor(checkpoint: SavedCheckpoint & { readonly missingRule?: unknown }) {
     const { plain, beforeFirst } = checkpoint.image;
@@ -62,6 +64,13 @@ export class CoreReplay {
   }
 }
 
+/**
+ * Calls the core method that a trace row names, with the row's arguments. Three methods are
+ * specific to Quorate:
+ * - `withdraw` makes the node step down and never campaign again.
+ * - `mintOrigin` proposes the record that uniquely identifies the cluster's history.
+ * - `takeLastBatch` returns the final data to persist in a graceful shutdown.
+ */
 function applyInput(core: RaftCore, [kind, firstArgument, ...rest]: Row): unknown {
   const firstArgumentText = String(firstArgument);
   switch (kind) {

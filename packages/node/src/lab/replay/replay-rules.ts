@@ -11,8 +11,9 @@ import { checkPreVoteStep } from "../../model/checkers/steps/vote-rules.ts";
 import type { CoreReplay } from "./core-replay.ts";
 
 /**
- * Checks Raft's invariants while a recorded trace is replayed. A trace can start in the middle of a
- * node's life, so this runs only those of the simulator's checks that need no earlier history.
+ * Checks Raft's invariants while a recorded trace is replayed. It reuses the simulator's checks. A
+ * trace can begin long after the node started, so checks that need the node's earlier history are
+ * left out.
  */
 export class ReplayRules {
   readonly #leadersByTerm = new Map<Term, NodeId>();

@@ -48,7 +48,10 @@ import { VoteLedger } from "./vote-ledger.ts";
 interface ObservedProcess {
   readonly node: NodeId;
   readonly core: RaftCore;
-  /** The checker's own copy of the process's log, with a hash for each entry. */
+  /**
+   * The checker's own copy of the process's log. For each index, it keeps a chain hash: a hash of
+   * the whole log up to that index.
+   */
   readonly logMirror: LogMirror;
   readonly configurations: ConfigurationMirror;
   view: RaftView;
@@ -71,20 +74,24 @@ export interface ClusterCheckerOptions {
    */
   readonly startIndex?: LogIndex;
   /**
-   * Whether to check commands against the key-value store's model. Set it to false if the log has
-   * commands that the model does not know: `history` then stays empty. Default: true.
+   * Whether to check commands against a reference implementation of the key-value store. Set it to
+   * false if the log has commands that the reference does not support. The checker's `history` then
+   * stays empty. Default: true.
    */
   readonly checksStore?: boolean;
 }
 
 /**
- * Observes the memory, disk and messages of every node, and checks all invariants after every
- * event. The cost of a check is proportional to what changed.
- * One checker covers one committed history. A restore from backup or a disk rollback can drop
- * committed entries, so the cluster then needs a new checker.
+ * Observes the memory, disk and messages of every simulated node, and checks all invariants after
+ * every event. The cost of a check is proportional to what changed.
+ *
+ * The checker assumes that committed entries are never lost. A restore from backup or a disk
+ * rollback can drop some, so the cluster then needs a new checker.
  */
 export class ClusterChecker {
+  /** Checks that the replies to clients are linearizable. */
   readonly history: History = new History(() => this.#coverage.add("clientRetries"));
+  /** Every entry that any node has ever committed. */
   readonly ledger: CommittedLedger;
   readonly checksStore: boolean;
   readonly #elections = new ElectionLedger();
@@ -99,6 +106,7 @@ export class ClusterChecker {
     hasLostEntries: (node) => this.#disks.get(node)?.hasLostEntries ?? true,
     voteOf: (term, voter) => this.#votes.voteOf(term, voter),
   };
+  /** Counts how often the simulation reached each situation that it is meant to test. */
   readonly #coverage: Coverage;
   /**
    * The limits on messages and uncommitted entries that nodes must respect. Null skips those
@@ -364,8 +372,9 @@ export class ClusterChecker {
   }
 
   /**
-   * Updates the coverage counters if a new snapshot overlaps with a membership change, or replaces
-   * a conflicting log. This reads the old log, so call it before the log mirror is updated.
+   * Counts two situations for test coverage: a node gets a new snapshot while its log has a later
+   * membership change, or the snapshot replaces a conflicting log. This reads the old log, so call
+   * it before `logMirror` is updated.
    */
   #countSnapshotOverlaps(
     { core, logMirror }: ObservedProcess,
@@ -472,8 +481,9 @@ export class ClusterChecker {
   }
 
   /**
-   * Checks that each learner that `appended` promotes automatically had caught up. `staging` lists
-   * the learners that await such a promotion.
+   * The leader appended a configuration without an operator's request. Checks that every learner
+   * promoted by that configuration had caught up. A configuration's `staging` field lists the
+   * learners that await automatic promotion.
    */
   #checkPromoted(
     { node, configurations }: ObservedProcess,

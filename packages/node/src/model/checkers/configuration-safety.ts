@@ -78,8 +78,8 @@ export function checkCampaign(node: NodeId, configurations: readonly Configurati
 }
 
 /**
- * An id is never reused. A removed member is retired permanently, or it could return with an empty
- * disk and forget the votes that it cast.
+ * Checks that a removed member's id stays in the `retired` list forever, and is never used again.
+ * Otherwise the member could return with an empty disk, having forgotten the votes that it cast.
  */
 export function checkRetiredIds(
   index: LogIndex,
@@ -103,9 +103,9 @@ export function checkRetiredIds(
 }
 
 /**
- * Checks that the cluster's origin never changes once it is set. The origin is an id that tells
- * this cluster's history apart from any other. A server without it could mistake another cluster's
- * data for its own.
+ * Checks that the cluster's origin never changes once it is set. The origin is a unique id that a
+ * cluster gets when it is created, restored or recovered. Servers compare it so that they do not
+ * mistake another cluster's data for their own.
  */
 export function checkOrigin(index: LogIndex, before: Configuration, after: Configuration): void {
   requireInvariant(

@@ -1,24 +1,35 @@
 /**
- * Coverage marks: events that a simulation counts. A campaign (a run of many seeds) should reach
- * each of them, or it has not tested that case. The less obvious names:
+ * The names of the simulator's coverage counters. Each counter, called a mark, counts one kind of
+ * event. If a counter is still 0 after a batch of simulation runs, the batch has not tested that
+ * case. The less obvious names:
  * - `readsBehindWrites`: a read was sent to a node that had not yet committed a finished write.
- * - `bridges`: a partition into two halves, with one node that reaches both.
- * - `snapshotsOverOtherLogs`: a snapshot replaced a conflicting log. `snapshotsOverChanges`: the same, and
- * that log held a later membership change.
+ * - `bridges`: the network split into two halves, with one node that reaches both.
+ * - `messagesCut`: a partition blocked a message. `clientCuts`: a client was cut off from nodes.
+ * - `transfersMoved`: a leadership transfer succeeded.
+ * - `snapshotsOverOtherLogs`: a snapshot replaced a conflicting log.
+ * - `snapshotsOverChanges`: the same, and that log held a later membership change.
  * - `changesBehindSnapshots`: the log had a membership change after a new snapshot's index.
  * - `originsMinted`: a cluster committed its unique id.
+ * - `configurationsEntered`: a joint configuration was committed.
  * - `answersOutOfTurn`: a session's write was answered while a later one was pending.
  * - `commandsThatAreNone`: an entry with a garbled command was applied.
- * - `snapshotsRotten`, `databasesRotten`: a stored file was corrupted. `snapshotsForged`: the same,
- * but its checksums are still valid.
+ * - `silentNewcomersGivenUp`: the leader stopped waiting for a new member that never started.
+ * - `snapshotsRotten`, `databasesRotten`: a stored file was corrupted.
+ * - `snapshotsForged`: a snapshot was corrupted, but its checksums are still valid.
  * - `healsUndisturbed`: a node came back without deposing the leader.
  * - `deafLeadersReplaced`: a leader that could send but not receive was replaced.
  * - `strangersRefused`, `historiesKeptApart`: a node from outside the cluster was kept out.
+ * - `writesUnknownBySession`: a write's outcome is unknown because its session expired.
+ * - `eventsFollowed`: a subscriber received an event.
  * - `streamsFollowedOn`: a subscriber resumed an event stream where it had left off.
  * - `streamRuns`: runs over simulated TCP streams. `thinRuns`: runs over low-bandwidth links.
+ * - `changedEntriesRefused`: entries that were corrupted in transit were rejected.
  * - `tidyingsFailed`: a background sync of the database failed.
  * - `readsAfterHiccups`: a leader answered a read just after a short pause.
  * - `quorumsKept`: a removal that would have lost the quorum was refused.
+ * - `transactionsUnmet`: a transaction's comparison failed.
+ * - `rangesOfThePast`: a range was read at an old revision.
+ * - `watchesOverSnapshots`: a watch was open while its node installed a snapshot.
  */
 export const COVERAGE_MARKS = [
   "elections",
@@ -154,7 +165,10 @@ export const COVERAGE_MARKS = [
   "locksTaken",
 ] as const;
 
-/** The marks that a campaign with applications must reach, instead of {@link COVERAGE_MARKS}. */
+/**
+ * The counters that must be nonzero after runs that simulate client applications. Used instead of
+ * {@link COVERAGE_MARKS}.
+ */
 export const APPLICATION_MARKS = [
   "applicationRuns",
   "locksLost",
@@ -172,7 +186,10 @@ export const APPLICATION_MARKS = [
   "registrationsLost",
 ] as const;
 
-/** The marks that a campaign with permissions must reach, instead of {@link COVERAGE_MARKS}. */
+/**
+ * The counters that must be nonzero after runs that test access control. Used instead of
+ * {@link COVERAGE_MARKS}.
+ */
 export const PERMISSION_MARKS = [
   "permissionRuns",
   "accessChanges",
@@ -183,7 +200,7 @@ export const PERMISSION_MARKS = [
 ] as const;
 
 /**
- * The marks that a campaign with clients of etcd's API must reach, instead of
+ * The counters that must be nonzero after runs that test the etcd API. Used instead of
  * {@link COVERAGE_MARKS}.
  */
 export const ETCD_MARKS = [
@@ -206,8 +223,8 @@ const ALL_MARKS: readonly CoverageMark[] = [
 ];
 
 /**
- * A campaign must reach a rare mark only after enough opportunities. For example, `{ of:
- * "sqliteRuns", atLeast: 60 }` requires the mark once 60 runs have used SQLite.
+ * How many opportunities a rare event must have had before its absence counts as a failure. For
+ * example, `{ of: "sqliteRuns", atLeast: 60 }` requires the event once 60 runs have used SQLite.
  */
 export interface MarkThreshold {
   readonly of: CoverageMark | "seeds";
@@ -215,9 +232,10 @@ export interface MarkThreshold {
 }
 
 /**
- * Marks that are required only after enough opportunities. If each opportunity reaches a mark with
- * probability p, then n opportunities all miss it with a probability of about e^(-np). That is 1 in
- * 10,000 for n = 9.2 / p, and each threshold is well above this.
+ * The counters of rare events, which may stay at 0 until there have been enough opportunities. If
+ * each opportunity produces the event with probability p, then n opportunities all miss it with a
+ * probability of about e^(-np). That is 1 in 10,000 for n = 9.2 / p, and each threshold is well
+ * above this.
  */
 export const RARE_MARKS: Readonly<Partial<Record<CoverageMark, MarkThreshold>>> = {
   configurationsRolledBack: { of: "seeds", atLeast: 500 },
@@ -266,10 +284,10 @@ export type CoverageMark = (
   | typeof ETCD_MARKS
 )[number];
 
-/** Counts by mark. */
+/** The value of each coverage counter. */
 export type CoverageCounts = Readonly<Partial<Record<CoverageMark, number>>>;
 
-/** How often each coverage mark was reached. */
+/** Counts how often each kind of event occurred in a simulation. */
 export class Coverage {
   readonly #counts = new Map<CoverageMark, number>();
 
@@ -291,7 +309,7 @@ export class Coverage {
     for (const mark of ALL_MARKS) this.add(mark, counts[mark] ?? 0);
   }
 
-  /** The marks that were never reached. */
+  /** The counters that are still 0. */
   missing(marks: readonly CoverageMark[] = COVERAGE_MARKS): CoverageMark[] {
     return marks.filter((mark) => this.count(mark) === 0);
   }

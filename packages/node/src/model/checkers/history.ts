@@ -44,13 +44,17 @@ interface Version {
 }
 
 /**
- * Checks the replies to clients against the committed log. The log orders all writes, so three
- * rules make the history linearizable:
+ * Checks the replies that clients receive against the committed log. The log orders all writes, so
+ * three rules make the history linearizable:
  * - An acknowledged write is in the log, after everything acknowledged or read before it was sent.
  * - A read returns the value at some position in the log.
  * - That position is no earlier than anything acknowledged or read before the read was sent.
  *
  * In addition, a write reported as not applied never appears, and no write appears twice.
+ *
+ * A change is a put or a delete. A change is unique if no other client sends the same content, so
+ * that it can be recognized in the log. A session is identified by the log index of the entry that
+ * opened it.
  */
 export class History {
   readonly sessions: SessionLedger = new SessionLedger();
@@ -69,9 +73,8 @@ export class History {
   /** Entries that contain an invalid command. */
   readonly #invalidIndexes = new Set<LogIndex>();
   /**
-   * Has an entry for each unique change: a put or delete whose content only one client sends. The
-   * value is the last session that this client knew had expired before sending the change, or 0 if
-   * none. A session is identified here by the log index of the entry that opened it.
+   * The registered unique changes. Each maps to the newest session that the client knew had expired
+   * when it sent the change, or to 0 if there was none.
    */
   readonly #knownExpiredSessionByUniqueChange = new Map<string, LogIndex>();
   /**
@@ -235,7 +238,8 @@ export class History {
 
   /**
    * Registers a change as unique: no other client sends it, and it must take effect only once.
-   * `expiredSession` is the newest session that its client knows to have expired; 0: none.
+   * `expiredSession` is the newest session that the client knows has expired, or 0 if there is
+   * none.
    */
   registerUniqueChange({ command }: Operation, expiredSession: LogIndex = 0): void {
     if (command !== null) {

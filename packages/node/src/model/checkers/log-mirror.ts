@@ -7,17 +7,21 @@ import { requireInvariant } from "./invariant-violation.ts";
 export interface LogChange {
   /** The first index whose entry was deleted or replaced by one of another term, or null. */
   readonly truncatedFrom: LogIndex | null;
-  /** Entries from here on are new to the mirror. */
+  /** The index of the first entry that this update copied from the node's log. */
   readonly firstNewIndex: LogIndex;
 }
 
 /**
- * A checker's copy of one node's in-memory log. For each entry it keeps a chain hash: a hash of the
- * whole log up to that entry. Entries are immutable, so `update` finds changes by comparing
- * references. It looks for the last entry object that the copy and the node's log share, and hashes
- * only the entries after it.
+ * A copy of one node's in-memory log, used to check Raft's invariants. For each entry it keeps a
+ * chain hash: a hash of the whole log up to that entry. Entries are immutable, so `update` finds
+ * changes by comparing references. It looks for the last entry object that the copy and the node's
+ * log share, and hashes only the entries after it.
  */
 export class LogMirror {
+  /**
+   * Returns the hash of the cluster's committed log up to an index, or null if that hash is
+   * unknown.
+   */
   committedHashAt: HashAt;
   /** The index just before the first mirrored entry. */
   #baseIndex: LogIndex = 0;

@@ -7,17 +7,24 @@ import { requireInvariant } from "./invariant-violation.ts";
 interface OpenSession {
   readonly ttlMs: number;
   lastActiveMs: number;
+  /**
+   * The client has confirmed receiving the replies to all writes with a serial number below this
+   * one.
+   */
   ackedBelow: number;
-  /** The log entry at which each change took effect, by its serial number in the session. */
+  /**
+   * The log entry at which each write took effect, keyed by the write's serial number in the
+   * session.
+   */
   readonly entryBySerial: Map<number, EntryId>;
 }
 
 /**
- * The expected outcome of a log entry that carries a session's change.
- * - `first`: the change takes effect.
- * - `repeat`: a retry. The `of` field is the entry at which the change took effect.
- * - `dropped`: the client has confirmed that it got this change's reply, so the stored result is
- * gone.
+ * The expected outcome of a log entry that holds a write made in a client session.
+ * - `first`: the write takes effect.
+ * - `repeat`: the write is a retry. `of` is the entry at which it took effect.
+ * - `dropped`: the write is a late retry. The client has already confirmed receiving the reply, so
+ * the session no longer stores the result.
  * - `expired`: the session has ended.
  */
 type ExpectedOutcome =
@@ -26,10 +33,10 @@ type ExpectedOutcome =
   | { readonly kind: "dropped" | "expired" };
 
 /**
- * Checks exactly-once semantics (Diss. §6.3) from the committed log alone. Retries can put a change
- * into the log several times, and only the first entry may take effect. Each duplicate must get the
- * same reply, which names the first entry's index and term. A change after the end of its session
- * must have no effect.
+ * Checks exactly-once semantics (Raft dissertation §6.3) from the committed log alone. Retries can
+ * put a write into the log several times, and only the first entry may take effect. Each duplicate
+ * must get the same reply, which holds the first entry's index and term in its `at` field. A write
+ * after the end of its session must have no effect.
  */
 export class SessionLedger {
   readonly #sessions = new Map<number, OpenSession>();
@@ -131,19 +138,19 @@ export class SessionLedger {
     return this.#openingIndexBySession.get(sessionId) ?? sessionId;
   }
 
-  /** Whether the change at this index came after the end of its session. */
+  /** Whether the write at this log index came after the end of its session. */
   isAfterSessionEnd(index: LogIndex): boolean {
     return this.#expectedOutcomes.get(index)?.kind === "expired";
   }
 
-  /** The index at which the change with this serial number took effect, or null. */
+  /** The log index at which the write with this serial number took effect, or null. */
   effectIndexOf(sessionId: number, serial: number): LogIndex | null {
     return this.#effectIndexBySessionSerial.get(`${sessionId}/${serial}`) ?? null;
   }
 
   /**
-   * Checks that the reply that a client got matches the result of the change's only execution.
-   * Returns the log index of that execution.
+   * Checks a client's reply against the result from when the write took effect. Returns the log
+   * index at which it took effect.
    */
   checkAcknowledged(sessionId: number, serial: number, result: KvResult): LogIndex {
     const effectIndex = this.effectIndexOf(sessionId, serial);
@@ -188,7 +195,11 @@ function isSameResult(one: KvResult, other: KvResult | undefined): boolean {
   return JSON.stringify(one) === JSON.stringify(other);
 }
 
-/** Whether the result belongs to this entry. True if the result names no entry. */
+/**
+ * Whether the result's `at` field refers to this log entry. True if the result has no such field.
+ * The writes in a batched entry have fractional indexes, so `index` is rounded down to the entry's
+ * own index.
+ */
 function belongsTo(result: KvResult, { index, term }: EntryId): boolean {
   return (
     !("at" in result) ||

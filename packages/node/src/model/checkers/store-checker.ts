@@ -41,12 +41,13 @@ const ALL_CHANGES = {
 };
 
 /**
- * Compares every node's store with a simple model that applies the committed log: the result and
- * the changes of each entry, and periodically the whole state and its history.
+ * Compares every node's store with a simple reference model that applies the same committed log.
+ * After each entry, it compares the entry's result and the key changes that the entry made.
+ * Periodically, it also compares all keys and their history.
  */
 export class StoreChecker {
   readonly model: StoreModel = new StoreModel();
-  /** The changes of entries up to this index have been checked. */
+  /** The highest log index whose key changes have been checked on some node. */
   #checkedIndex = 0;
   /** The newest compaction revision at which `#checkSnapshot` has run. */
   #compactRevisionAtLastSnapshotCheck = -1;
@@ -131,8 +132,8 @@ export class StoreChecker {
   }
 
   /**
-   * Checks the history listing at every fourth revision only, because this costs as much as the
-   * other checks together.
+   * Runs {@link checkHistory}, but only at every fourth revision, because it costs as much as all
+   * the other checks together.
    */
   #checkHistoryOccasionally(node: NodeId, machine: KvStateMachine): void {
     const { revision } = machine;
@@ -142,8 +143,8 @@ export class StoreChecker {
   }
 
   /**
-   * Reads every page of the selected history, each of at most `limit` changes, and compares it with
-   * the model.
+   * Reads the past key changes that `requestedSelection` selects, page by page, and compares them
+   * with the model.
    */
   checkHistory(node: NodeId, machine: KvStateMachine, requestedSelection: ChangeSelection): void {
     const { revision, compactRevision } = machine;
@@ -175,8 +176,8 @@ export class StoreChecker {
   }
 
   /**
-   * A range at `requestedRevision` must be refused exactly if that revision is compacted or in the
-   * future.
+   * Checks that a range read at `requestedRevision` was refused if, and only if, that revision is
+   * compacted or in the future.
    */
   checkRangeRefusal(
     client: string,
@@ -217,8 +218,9 @@ export class StoreChecker {
   }
 
   /**
-   * Saves the store to a snapshot, loads it and checks the copy. Nodes rarely load their own
-   * snapshots, so this runs at every compaction point.
+   * Saves the store to a snapshot, loads the snapshot into a new store, and checks that store.
+   * Nodes rarely load their own snapshots, so a bad snapshot could otherwise go unnoticed. This
+   * runs once after each compaction.
    */
   #checkSnapshot(node: NodeId, index: LogIndex, machine: KvStateMachine): void {
     const copy = new KvStateMachine();
@@ -267,7 +269,10 @@ export class StoreChecker {
   }
 }
 
-/** All records at `revision`, read page by page, or the code of the refusal. */
+/**
+ * Reads all records at `revision`, page by page. Returns the error code instead if the store
+ * refuses the read.
+ */
 function readEverything(machine: KvStateMachine, revision: number): unknown[] | string {
   const kvs: unknown[] = [];
   for (let rest: KeyRange | null = ALL_KEYS_SELECTION; rest !== null;) {

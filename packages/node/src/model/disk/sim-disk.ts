@@ -39,8 +39,9 @@ export class SimDisk {
   #chainHashes: number[] = [EMPTY_CHAIN];
   #hardState: HardState = { currentTerm: 0, votedFor: null, commitIndex: 0 };
   /**
-   * The entry at which the log ended before damage truncated it, or null. The node votes only for
-   * candidates whose logs reach that entry.
+   * The vote floor: the entry at which the log ended before disk damage truncated the log, or null.
+   * The node may have acknowledged the lost entries, so it votes only for candidates whose logs
+   * reach this entry.
    */
   #voteFloor: EntryId | null = null;
   #hasLostEntries = false;
@@ -157,8 +158,9 @@ export class SimDisk {
   }
 
   /**
-   * Copies the result of a real repair to this disk. The caller has damaged a real data directory
-   * that had the same contents as this disk, and passes the state that was recovered from it.
+   * Some simulations keep a real SQLite data directory with the same contents as this disk, damage
+   * that directory, and let the storage code repair it. This method makes the simulated disk match
+   * the state that the repair recovered.
    */
   repaired({ beforeFirst, entries, voteFloor }: RecoveredState): void {
     const lastIndex = beforeFirst.index + entries.length;

@@ -36,6 +36,7 @@ export interface ServerObserver {
   entryApplied(id: NodeId, entry: LogEntry, result: KvResult | null): void;
   readAnswered(id: NodeId, requestId: RequestId, readIndex: LogIndex): void;
   readAborted(id: NodeId, requestId: RequestId): void;
+  /** Called after the server has handled an input and all the resulting output of its Raft core. */
   stepped(id: NodeId): void;
   report(line: string): void;
 }
@@ -77,8 +78,9 @@ interface ServerProcess {
 }
 
 /**
- * One server: the real Raft core and state machine on a simulated disk. It handles the core's
- * output as src/raft/README.md requires of a driver.
+ * One server in a test cluster: the real Raft core and state machine on a simulated disk. The core
+ * does no I/O, so this class sends, persists and applies the core's output, following the rules in
+ * src/raft/README.md.
  */
 export class ClusterServer {
   readonly id: NodeId;
@@ -328,7 +330,7 @@ export class ClusterServer {
     this.#checker?.snapshotRestored(this.id, lastIncludedIndex, machine.stateHash());
   }
 
-  /** The log may depend on a snapshot only once the whole file is durable. */
+  /** Checks that the snapshot file that the log on disk refers to has been completely written. */
   #assertSnapshotDurable(): void {
     const { lastIncludedIndex } = this.disk.snapshot;
     assert(lastIncludedIndex >= this.#lastCheckedSnapshotIndex, "an older snapshot");

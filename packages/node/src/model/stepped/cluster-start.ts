@@ -7,6 +7,7 @@ import type { Bounds } from "../checkers/bounds.ts";
 import type { DiskWriteTiming, ServerSetup } from "./cluster-server.ts";
 import { TICKS } from "./inputs.ts";
 
+/** The initial state of a simulated Raft cluster, which a test advances one step at a time. */
 export interface SteppedClusterSetup {
   /**
    * Each server's initial log, given as the terms of its entries, as in the figures of the Raft
@@ -23,12 +24,16 @@ export interface SteppedClusterSetup {
   readonly currentTerms?: Readonly<Record<NodeId, Term>>;
   readonly votedFor?: Readonly<Record<NodeId, NodeId | null>>;
   readonly config?: Partial<RaftConfig>;
-  /** When disk writes complete. Default: `whenSettled`, which means during `Cluster.settle()`. */
+  /**
+   * When disk writes complete. Default: `whenSettled`, which means when the test calls `settle()`
+   * to run the cluster until it is idle.
+   */
   readonly diskWriteTiming?: DiskWriteTiming;
   /**
    * The random source of every server: returns an integer below `exclusiveMax`. The default always
-   * draws the longest election timeout. A follower that has lost its leader is then willing to
-   * grant votes well before it starts its own campaign.
+   * picks the longest election timeout. A follower that loses its leader starts granting votes
+   * after the shortest timeout, so a test has time to elect another server before that follower
+   * campaigns.
    */
   readonly randomBelow?: (exclusiveMax: number) => number;
   /** Lets tests of the invariant checker substitute a deliberately faulty Raft core. */
@@ -52,8 +57,8 @@ const DEFAULT_RAFT_CONFIG: Omit<RaftConfig, "nodeId"> = {
 };
 
 /**
- * A Raft core picks the id of its first read request at random, below this bound. The default
- * random source recognizes that call by the bound, and gives each server a different id.
+ * A Raft core calls `random.below` with this value to pick the id of its first read request. When
+ * the default random source sees this argument, it returns a different id for each server.
  */
 const READ_ID_RANGE = 2 ** 48;
 

@@ -27,12 +27,17 @@ export interface Read {
   isAborted: boolean;
 }
 
-/** The limit on steps in one call of `settle`. It is far more than any test needs. */
+/**
+ * `Cluster.settle` delivers messages until the cluster is idle, and fails after this many steps. It
+ * is far more than any test needs.
+ */
 const STEPS_MAX = 100_000;
 
 /**
  * A cluster of simulated servers, on a network where the test delivers, delays or drops each
- * message. After every step, the simulator's checkers inspect all memory, disks and messages.
+ * message. A step gives one input, such as a tick or a message, to one server's Raft core. After
+ * every step, Raft's invariants are checked against the servers' memory, disks and messages.
+ * `checker.ledger` holds the entries that have been committed on any server.
  */
 export class Cluster implements ServerObserver {
   readonly coverage: Coverage = new Coverage();
@@ -120,8 +125,8 @@ export class Cluster implements ServerObserver {
   }
 
   /**
-   * Requests a membership change as an operator. New voters are added immediately, except those in
-   * `staging`, which catch up as learners first.
+   * Requests a membership change, as an operator would. New voters are added immediately, except
+   * those listed in `target.staging`, which catch up as learners first.
    */
   changeMembers(
     id: NodeId,
@@ -133,7 +138,7 @@ export class Cluster implements ServerObserver {
     return this.step(id, (core) => core.changeMembers(createTarget(target), changeOptions));
   }
 
-  /** Requests a read, which must reflect everything committed so far (Diss. §6.4). */
+  /** Requests a read, which must reflect everything committed so far (Raft dissertation §6.4). */
   read(id: NodeId): Read {
     const name = `read ${this.#reads.size + 1}`;
     const minReadIndex = this.checker.ledger.lastIndex;
@@ -285,11 +290,15 @@ export class Cluster implements ServerObserver {
     this.report(`${id} gives ${read.name} up`);
   }
 
-  /** Receives a description of each event. A subclass may print it, as the scenarios do. */
+  /**
+   * Receives a description of each event, and ignores it. A subclass may override this method to
+   * print the description.
+   */
   report(_line: string): void {}
 
   entryApplied(_id: NodeId, _entry: LogEntry, _result: KvResult | null): void {}
 
+  /** Called after each step of a server. A subclass may override it. */
   stepped(_id: NodeId): void {}
 
   #readOf(id: NodeId, requestId: RequestId): Read {

@@ -65,7 +65,10 @@ interface Changes {
 function changesOf(steps: readonly Operation[]): Changes | null {
   const puts = new Set<ByteText>();
   const deletes: KeyRange[] = steps.filter((step) => step.kind === "deleteRange");
-  /** Adds the keys, and returns whether none of them was already changed. */
+  /**
+   * Adds the keys to `puts`. Returns false if any of them is already put or deleted by another
+   * step.
+   */
   const tryAddPuts = (keys: ReadonlySet<ByteText>): boolean => {
     const isValid = [...keys].every(
       (key) => !puts.has(key) && !deletes.some((range) => deleteConflictsWithPut(range, key)),

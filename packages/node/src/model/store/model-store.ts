@@ -16,7 +16,7 @@ export interface ModelRecord {
   readonly lease: LeaseId | null;
 }
 
-/** A change of a key, and the entry of the log that made it. */
+/** A change to a key, with the index of the log entry that made the change. */
 export interface ModelChange {
   readonly index: LogIndex;
   readonly record: ModelRecord;

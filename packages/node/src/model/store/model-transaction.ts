@@ -29,6 +29,7 @@ export interface TransactionContext {
   isLeaseAlive(lease: string): boolean;
 }
 
+/** An operation other than a nested transaction. */
 type Step = Exclude<Operation, { kind: "txn" }>;
 
 /** Executes a transaction as one revision, or returns why it is refused as a whole. */
@@ -50,7 +51,10 @@ export function transact(
   return firstRefusal ?? run(store, { index, revision: revision + 1 }, transaction);
 }
 
-/** Every compare, including nested ones, sees the store as it was before the transaction. */
+/**
+ * Evaluates the compares, and returns the branch to execute. Every compare, even in a nested
+ * transaction, sees the store as it was before the outermost transaction.
+ */
 export function selectBranch(
   store: ModelStore,
   revisionBefore: number,

@@ -27,7 +27,10 @@ export interface ModelLease {
   readonly endsAtMs: number;
 }
 
-/** A command's outcome: the fields that the store's result must have, or a refusal. */
+/**
+ * The expected outcome of a command: either a refusal, or the fields that the real store's result
+ * must have.
+ */
 export type ModelOutcome =
   | ModelRefusal
   | { readonly kind: "done"; readonly fields: Readonly<Record<string, unknown>> };
@@ -45,22 +48,27 @@ export interface ModelState {
 }
 
 /**
- * The simplest model of an etcd store that applies the committed log (docs/reference/store.md). It
- * shares no code with the real store, and records its state after each entry.
+ * A simple reference implementation of the etcd-style store (docs/reference/store.md), against
+ * which the real store is checked. It applies the committed log, and records its state after each
+ * entry. It shares no code with the real store.
  */
 export class StoreModel {
   readonly #store = new ModelStore();
   readonly #leases = new Map<LeaseId, ModelLease>();
   /**
-   * The state after each log entry, keyed by log index. An entry may hold a batch of changes. The
-   * state after each of those changes is then kept under a fractional index: for entry 7, between 7
-   * and 8.
+   * The state after each log entry, keyed by log index. An entry may hold a batch of several
+   * writes. The state after each of those writes is then kept under a fractional index. For
+   * example, the writes of entry 7 get indexes between 7 and 8.
    */
   readonly #states = new Map<number, ModelState>();
   #lastIndex = 0;
   /**
    * The version of the store's data format. An `upgrade` command raises it, which enables newer
-   * features.
+   * features:
+   * - 2: transactions, leases and old revisions.
+   * - 6: the `markEtcdApi` command.
+   * - 7: transactions of more than 128 operations.
+   * - 8: each write records its time.
    */
   #storeLevel = 1;
   #clusterTimeMs = 0;
@@ -98,7 +106,10 @@ export class StoreModel {
     return [...this.#leases.values()].toSorted((a, b) => a.endsAtMs - b.endsAtMs);
   }
 
-  /** The state after the entry at `index`, or after one of its changes. */
+  /**
+   * The state after the entry at `index`. A fractional `index` selects the state after one write
+   * within a batch.
+   */
   stateAt(index: number): ModelState {
     return this.#states.get(index) ?? { revision: 0, compactRevision: -1, outcome: null };
   }
@@ -147,8 +158,9 @@ export class StoreModel {
   }
 
   /**
-   * Applies the next committed entry, and returns its changes. `command` is null if the entry holds
-   * no command. `takesEffect` is false for a duplicate, or for a change in an expired session.
+   * Applies the next committed entry, and returns the key changes that it made. `command` is null
+   * if the entry holds no command. `takesEffect` is false for a retry of a write that was already
+   * applied, or for a write whose client session has expired.
    */
   applyCommitted(
     entry: EntryId,
@@ -160,7 +172,7 @@ export class StoreModel {
       command === null || command.kind === "invalid"
         ? null
         : this.#applyCommand(entry, command, takesEffect);
-    // At store level 1, as in release 0.1, the store keeps only the latest values.
+    // With format version 1 (release 0.1), the store keeps only the latest values.
     if (this.#storeLevel === 1 && this.revision > revision) this.#compactRevision = this.revision;
     const { revision: revisionAfter } = this.#store;
     this.#states.set(entry.index, {
@@ -209,7 +221,8 @@ export class StoreModel {
         return done({ kind: "upgraded" });
       case "markEtcdApi":
         if (this.#storeLevel < 6) return done({ kind: "invalid" });
-        // An empty etcd is at revision 1.
+        // This command records whether a member serves etcd's API. If one does, a new store moves
+        // to revision 1, because an empty etcd starts there.
         if (command.isServed && this.revision === 0) this.#store.revision = 1;
         return done({ kind: "upgraded" });
       default:
@@ -291,7 +304,7 @@ function done(fields: Readonly<Record<string, unknown>>): ModelOutcome {
   return { kind: "done", fields };
 }
 
-/** Leases that expire together end in the order of their ids. */
+/** Sorts leases by expiry time, and then by id. */
 function byExpiry(a: ModelLease, b: ModelLease): number {
   if (a.endsAtMs !== b.endsAtMs) return a.endsAtMs - b.endsAtMs;
   return a.id.padStart(16, "0") < b.id.padStart(16, "0") ? -1 : 1;

@@ -27,9 +27,9 @@ import { budgetOwner } from "./budget-owner.ts";
 const CATCH_UP_MAX_MS = 1000;
 
 /**
- * Authentication and authorization, shared by the native and etcd API servers. It identifies
- * callers, checks logins, audits refusals, and notifies listeners when rights may have been
- * revoked.
+ * Authentication and authorization, shared by the servers for Quorate's own protocol and for etcd's
+ * API. This class identifies callers, checks logins, records refusals in the audit log, and
+ * notifies listeners when rights may have been revoked.
  */
 export class AccessControl {
   readonly policy: Policy;
@@ -111,7 +111,7 @@ export class AccessControl {
     );
   }
 
-  /** Whether entries that this node has not applied yet could overturn `refusal`. */
+  /** Whether the refused request might be allowed once this node has caught up with the leader. */
   mayRefusalBeOutdated({ code }: Refusal, { principal, node }: Caller): boolean {
     if (code === "invalid" || code === "tooLarge") return false;
     // An anonymous caller gains rights only if a log entry disables authentication. With the
@@ -136,7 +136,8 @@ export class AccessControl {
       };
       const waitMs = pacedMs(CATCH_UP_MAX_MS, this.#node.config.slow);
       const timeout = clock.after(waitMs, () => finish(false));
-      // Deferred, because the driver may be in the middle of applying entries.
+      // This callback may run while the node is applying entries, so defer `finish` until the node
+      // is done.
       progress.readIndex(({ kind }) => clock.soon(() => finish(kind === "ready")));
     });
   }
@@ -166,8 +167,8 @@ export class AccessControl {
   }
 
   /**
-   * Opens an account that tracks the caller's use of the node's memory budget. That memory counts
-   * against the caller's user.
+   * Starts tracking the memory that the node holds for this caller. The memory counts against the
+   * limit of the user that the caller is logged in as.
    */
   openMemoryAccount(caller: Caller, onEvicted: (reason: string) => void): Account {
     return this.#node.memoryBudget.openAccount(budgetOwner(caller, this.policy), onEvicted);
@@ -195,8 +196,9 @@ export class AccessControl {
   }
 
   /**
-   * Call after each step of the core. A membership change may revoke rights, because a removed
-   * member may no longer forward requests on a caller's behalf.
+   * Call each time the Raft core has processed an input. Members may forward requests on behalf of
+   * their clients, and a removed member loses that right. So a membership change counts as a
+   * possible revocation.
    */
   notifyIfMembershipChanged(configuration: Configuration): void {
     if (configuration === this.#configuration) return;

@@ -22,7 +22,10 @@ interface Dependencies extends ServiceDependencies {
 
 type ReplyCallback = (result: ClientReply | Refusal) => void;
 
-/** Serves ChangeAccess and ReadAccess. */
+/**
+ * Serves the ChangeAccess and ReadAccess requests, which change and read the access control
+ * settings: users, roles, certificates, and whether authentication and TLS are required.
+ */
 export class AccessRequests {
   readonly #node: Dependencies;
   readonly #writes: WriteRequests;
@@ -45,7 +48,8 @@ export class AccessRequests {
     const { address, principal } = context.caller;
     const resumeLaterRequests = context.holdLaterRequests();
     this.#node.access.passwords.hashAll(changes, address, (hashed) => {
-      // Checked again, because hashing takes time.
+      // Call `#checkCanChange` again, because the node's state may have changed while the passwords
+      // were being hashed.
       const failure =
         "code" in hashed
           ? hashed
@@ -81,10 +85,14 @@ export class AccessRequests {
     done: ReplyCallback,
   ): Refusal | null {
     const { proposer, store, wallMs } = this.#node;
-    // Revoking a certificate deletes its record from the store. If there is no record, it marks the
-    // serial as revoked instead. A restored cluster accepts some certificates without a record,
-    // since they may be newer than its backup. Revoke such a certificate twice: once to delete any
-    // record, and once more to mark the serial.
+    // The store keeps a record of each issued certificate, and normally accepts a certificate only
+    // if its record exists. `revokeCertificate` deletes the record. If there is no record, it marks
+    // the certificate's serial number as revoked instead.
+    //
+    // A restored cluster also accepts a certificate without a record if the certificate may have
+    // been issued after the backup (`mayNeedNoRecord`). Deleting the record is then not enough. So
+    // revoke such a certificate twice: once to delete any record, and once to mark the serial
+    // number.
     const changes = requested.flatMap((one): AccessChange[] =>
       one.kind === "revokeCertificate" && store.access.mayNeedNoRecord(one.user, one.serial)
         ? [one, one]
@@ -101,9 +109,12 @@ export class AccessRequests {
   }
 
   /**
-   * Returns why this node cannot propose the changes now, or null. Access control needs a recent
-   * store level (data format version). `upgradeHold.expectedLevel` is the level to which the
-   * cluster will upgrade by itself, without an operator.
+   * Returns why this node cannot propose the changes now, or null if it can.
+   *
+   * The version of the store's data format (its `level`) may be too old for access control.
+   * `upgradeHold.expectedLevel` is the version to which the cluster will upgrade automatically. If
+   * that version supports access control, the client is told to retry. Otherwise an operator must
+   * upgrade the cluster.
    */
   #checkCanChange(changes: readonly AccessChange[]): Refusal | null {
     const { driver, store, upgradeHold, disk } = this.#node;

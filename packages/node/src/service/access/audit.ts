@@ -19,8 +19,10 @@ const ADMINISTRATIVE_PERMISSIONS: ReadonlySet<Permission> = new Set([
 ]);
 
 /**
- * Writes audit events (docs/reference/protocol.md, "Audit events"). Each kind has its own rate
- * limit, so a flood of one kind hides no other. Events that report changes are never rate-limited.
+ * Writes audit events (docs/reference/protocol.md, "Audit events"). Repeated events are
+ * rate-limited by merging them into one event with a count. Each kind of event is limited
+ * separately, so a flood of one kind cannot hide events of another kind. Events that report changes
+ * are never rate-limited.
  */
 export class Audit {
   readonly #telemetry: Telemetry;
@@ -78,9 +80,9 @@ export class Audit {
   /**
    * Reports a request that this node is about to serve. What happens depends on the `audit` mode of
    * the request's type:
-   * - `ifAdministrative`: it is reported only if it needs an administrative permission.
-   * - `folded`: it is reported whatever permission it needs, but with a rate limit, because
-   * programs repeat it routinely.
+   * - `ifAdministrative`: the request is reported only if it needs an administrative permission.
+   * - `folded`: the request is always reported, but repeats are merged ("folded") into one event,
+   * because programs send such requests routinely.
    */
   reportAccepted(request: ClientRequest, caller: Caller): void {
     const { permission } = CLIENT_REQUESTS[request.type];

@@ -14,8 +14,8 @@ const SALT_BYTES = 16;
 const TAG_BYTES = 32;
 
 /**
- * The PHC string format. Limiting the digits of each parameter bounds the cost of verifying a
- * stored hash.
+ * Matches a stored hash, in the standard format of the Password Hashing Competition (PHC). Each
+ * parameter may have only a few digits, which limits how costly a hash can be to verify.
  */
 const PHC_HASH_PATTERN =
   /^\$argon2id\$v=19\$m=(\d{2,6}),t=([1-9]),p=([1-9])\$([\w+/]{22})\$([\w+/]{43})$/u;

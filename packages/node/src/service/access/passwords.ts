@@ -123,9 +123,10 @@ export class Passwords {
       reject: () => this.#clock.soon(() => done(HASH_QUEUE_FULL)),
       run: (releaseQueue) => {
         const deliverResult = (result: Result | Refusal): void => {
-          // Call `done` from a clock callback, because it may throw. Inside this promise handler,
-          // an exception would become an unhandled rejection. An embedded node's clock catches
-          // exceptions from its callbacks, and halts only the node instead of the host program.
+          // Schedule `done` with `clock.soon`, because `done` may throw. Inside this promise
+          // handler, an exception would become an unhandled rejection. When the node is embedded in
+          // another program, `clock.soon` catches the exception and stops only the node, not the
+          // whole program.
           this.#clock.soon(() => done(result));
           releaseQueue();
         };

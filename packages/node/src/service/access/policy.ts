@@ -15,6 +15,11 @@ import type { Refusal } from "../refusal.ts";
 import type { Caller } from "../request-context.ts";
 import { actionOf, carriesPassword } from "../request-traits.ts";
 
+/**
+ * Each request type requires one `Permission`. These are the permissions that a user gets through a
+ * role. The others need no role: `open` allows anyone, `user` any valid user, `status` any user or
+ * node, and `member` any current cluster member.
+ */
 type RolePermission = Exclude<Permission, "open" | "user" | "status" | "member">;
 
 /**
@@ -42,9 +47,9 @@ const ROLES_BY_PERMISSION: Readonly<Record<RolePermission, readonly BuiltInRole[
   backup: ["backup"],
   root: ["root"],
   node: ["root"],
-  // Only a fallback. A request that reads or writes keys normally declares them in its `action`
-  // (request-traits.ts), and is checked against the user's permissions on those keys. A request
-  // type without an `action` requires root.
+  // Only a fallback. Normally `actionOf` says which keys a request reads or writes (see
+  // request-traits.ts), and the user's permissions on those keys are checked. A request type that
+  // does not declare its keys requires root.
   keys: ["root"],
 };
 
@@ -118,10 +123,12 @@ export class Policy {
       return USERS_NOT_LOADED_REFUSAL;
     }
     // A new leader may not have applied all committed entries, so its user data may be stale.
-    // Usually that is safe, because a command is authorized again when it is applied. But after a
-    // restore from a backup, a certificate's validity can depend on its issue time, which log
-    // entries do not carry. That time can only be checked here, so callers whose certificate has an
-    // issue time are asked to retry.
+    // Usually that is safe, because a command is authorized again when it is applied.
+    //
+    // The exception is a certificate that the store has no record of, because the cluster was
+    // restored from an older backup. Such a certificate is accepted or rejected by its issue time.
+    // Log entries do not carry that time, so the check cannot be repeated later. The caller is
+    // therefore asked to retry. `certificateIssueTimeOf` returns a time only for such certificates.
     const isNewLeader = live.role === "leader" && this.#appliedTerm < live.currentTerm;
     if (isNewLeader && certificateIssueTimeOf(caller.principal) !== undefined) {
       return { code: "notReady" };
@@ -158,6 +165,7 @@ const USERS_NOT_LOADED_REFUSAL: Refusal = {
     "this node has just started, and has not loaded its users yet; retry, or use another node",
 };
 
+/** Authorizes a caller that presented a node's certificate instead of a user's. */
 function checkNodeCaller(
   request: ClientRequest,
   permission: Permission,
@@ -173,6 +181,10 @@ function checkNodeCaller(
   return isOwnName ? null : denied(`node ${name} may join only under its own name`);
 }
 
+/**
+ * Whether `name` refers to the member `id`. An id is the member's name with an optional suffix,
+ * such as `n1.3fa9c2` for `n1`.
+ */
 function isNameOf(id: NodeId, name: string): boolean {
   return id === name || nameOfMember(id) === name;
 }

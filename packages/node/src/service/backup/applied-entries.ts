@@ -22,10 +22,12 @@ import type { RaftView } from "../../raft/index.ts";
 import type { Refusal } from "../refusal.ts";
 
 /**
- * Entries are added to a ReadEntries reply until it reaches this size. One client connection may
- * have the same number of bytes of writes in flight. A reader of the log, such as the archiver,
- * sends only one request at a time. With smaller replies, it would fall behind a client that writes
- * large values.
+ * A ReadEntries request lets a reader, such as the backup archiver, fetch applied log entries.
+ * Entries are added to the reply until it reaches this size.
+ *
+ * The size equals the limit on one client connection's writes in flight. A reader sends only one
+ * request at a time, so with smaller replies it would fall behind a client that writes large
+ * values.
  */
 const REPLY_TARGET_BYTES = 4 * 1024 * 1024;
 /**
@@ -92,16 +94,22 @@ export function readAppliedEntries(
 }
 
 /**
- * Re-encodes guarded writes as general transactions. A guarded write is a compact encoding of a
- * conditional write, which releases 0.3 and 0.4 do not know. When those releases replay an archived
- * log, they do not stop at the entry that upgrades the store's format. They would silently skip the
- * guarded writes that follow, and restore a wrong state.
+ * Re-encodes guarded writes as ordinary transactions. A guarded write is a compact encoding of a
+ * conditional write, and releases 0.3 and 0.4 cannot decode it.
+ *
+ * An earlier log entry upgrades the store's format, but those releases do not stop at that entry
+ * when they replay an archived log. They would silently skip the guarded writes, and restore a
+ * wrong state.
  */
 function withLegacyWriteEncoding(entry: LogEntry): LogEntry {
   const data = entry.kind === "command" ? withoutGuardedWrites(entry.data) : entry.data;
   return data === entry.data ? entry : { ...entry, data };
 }
 
+/**
+ * Describes the reply's entries. `isRoutine` means that the revision is unchanged and all entries
+ * are housekeeping. `stamps` is the range of the entries' timestamps.
+ */
 function summarize(
   { driver, store }: EntrySource,
   after: LineagePosition | null,
@@ -124,6 +132,10 @@ function isHousekeeping({ kind, data }: LogEntry): boolean {
   return command === "maintain" || command === "leaseKeepAlive" || command === "keepSession";
 }
 
+/**
+ * The timestamp of a command, as a range. A command without a timestamp gets the widest possible
+ * range. Null for other entries.
+ */
 function timestampRange({ kind, data }: LogEntry): StampRange | null {
   if (kind !== "command") return null;
   const timeMs = wallClockOf(data);
@@ -148,6 +160,10 @@ function entriesAfter({ driver }: EntrySource, after: LineagePosition): LogEntry
   return entries;
 }
 
+/**
+ * Whether the reader has followed a different history than this node. The reply reports this as
+ * `isForked`.
+ */
 function hasDiverged({ driver, store }: EntrySource, after: LineagePosition): boolean {
   return (
     after.index > driver.lastApplied ||

@@ -34,14 +34,20 @@ const REMEMBERED_BACKUPS_MAX = 64;
  */
 const DEFAULT_HISTORY_LIMIT_BYTES = 64 * 1024 * 1024;
 const MIN_HISTORY_LIMIT_BYTES = 1024 * 1024;
-/** Retained history is charged to the memory budget in steps of this size. */
+/**
+ * The old values that a backup keeps in memory are charged to the memory budget each time they have
+ * grown by this much.
+ */
 const CHARGE_STEP_BYTES = 64 * 1024;
 
 interface Dependencies extends ServiceDependencies {
   readonly access: AccessControl;
 }
 
-/** Runs code that calls the application. Returns null if it threw, which stops the node. */
+/**
+ * Runs code that calls the application's state machine. If that code throws, the guard stops the
+ * node and returns null.
+ */
 type ApplicationGuard = <Result>(run: () => Result) => Result | null;
 
 interface StreamState {
@@ -50,21 +56,24 @@ interface StreamState {
   readonly account: Account;
   /** The cumulative size of the store's overwritten and deleted values when the backup began. */
   readonly supersededBytesAtStart: number;
-  /** The position just past the store's newest change when the backup began. */
+  /**
+   * The end position of the store's change log when the backup began. It is used to count the
+   * changes made since then.
+   */
   readonly changesEndAtStart: number;
   readonly usedBytesAtStart: number;
-  /** The retained history that `account` has been charged for. */
+  /** How many bytes of retained old values have been charged to `account`. */
   chargedBytes: number;
   lastReadAtMs: number;
   timer: Timer | null;
 }
 
 interface Backup {
-  /** The connection that opened it. */
+  /** The connection that opened the backup. */
   readonly owner: RequestContext;
   readonly timeMs: number;
   readonly isStale: boolean;
-  /** Null once it is complete or has failed. */
+  /** Null once the backup is complete or has failed. */
   streaming: StreamState | null;
   failure: Refusal | null;
 }
@@ -243,9 +252,10 @@ export class BackupRequests {
   }
 
   /**
-   * Reads applied log entries for an archiver. Call it after the read barrier. The barrier may be
-   * skipped if {@link hasBacklog} has just returned true, because the reply then does not claim to
-   * reach the end of the log.
+   * Reads applied log entries for a client that archives the Raft log. Call it after the read
+   * barrier, which ensures that this node has applied the latest entries. The barrier may be
+   * skipped if {@link hasBacklog} has just returned true, because older entries then fill the whole
+   * reply.
    */
   readLogEntries(request: ReadEntriesRequest): ClientReply | Refusal {
     return readAppliedEntries(this.#node, request);
@@ -262,8 +272,8 @@ export class BackupRequests {
   }
 
   /**
-   * Call after entries were applied. Checks how much history the open backups retain. That matters
-   * only while `isSweepBehind` is true, which means that compacted values have not been freed yet.
+   * Call after entries were applied. Checks how much history the open backups retain. The check is
+   * needed only while the store holds compacted values that it has not freed yet (`isSweepBehind`).
    */
   onApplied(): void {
     if (this.#activeBackups.size === 0 || !this.#node.store.isSweepBehind) return;
@@ -358,9 +368,9 @@ export class BackupRequests {
     const { historyBytes, maxBytes } = config.storeLimits;
     const allowedBytes =
       historyBytes < NO_HISTORY_LIMIT ? historyBytes : DEFAULT_HISTORY_LIMIT_BYTES;
-    // So far, only values replaced since the backup began are counted. But an open backup also
-    // stops the store from freeing older history, so new keys can push the store over its quota.
-    // Measure that excess too.
+    // `supersededBytes` counts only the values replaced since the backup began. But an open backup
+    // also stops the store from freeing older history, so new keys can push the store over its
+    // quota. Measure that excess too.
     const overQuotaBytes =
       store.usedBytes - Math.max(maxBytes, store.payloadBytes, streaming.usedBytesAtStart);
     const retainedBytes = Math.max(supersededBytes, overQuotaBytes);

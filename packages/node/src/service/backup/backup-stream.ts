@@ -21,9 +21,9 @@ const CHUNK_BYTES = 128 * 1024;
 export const VERSION_OVERHEAD_BYTES: number = STAMPED_ROW_BYTES + PAIR_HEADER_BYTES;
 
 /**
- * Memory for two buffers. The snapshot is written to the first buffer, and the verifier reads the
- * snapshot back in the second (see {@link BackupStream}). Each buffer may grow to hold the largest
- * value.
+ * Memory for two buffers. One belongs to the snapshot writer. The other belongs to the verifier,
+ * which parses the written snapshot to check that it can be restored (see {@link BackupStream}).
+ * Each buffer may grow to hold the largest value.
  */
 const BUFFERS_BYTES = 4 * 1024 * 1024;
 /**
@@ -39,8 +39,9 @@ const BYTES_PER_SESSION = 512;
 const BYTES_PER_CHANGE = 8;
 
 /**
- * The memory that a backup stream of `store` needs, apart from retained history and an
- * application's state.
+ * The memory needed to stream a backup of `store`. Two things are not counted: old key versions
+ * that the store must keep until the backup ends, and the state of a user-supplied state machine
+ * (an application).
  */
 export function backupMemoryBytes({ leaseCount, sessionCount, changes }: KvStateMachine): number {
   const leaseAndSessionBytes = leaseCount * BYTES_PER_LEASE + sessionCount * BYTES_PER_SESSION;
@@ -57,10 +58,12 @@ export type BackupPoint = Pick<
 >;
 
 /**
- * Produces a backup file of the store as it is now, while newer entries are applied. The node
- * computes the file's hash, so that the hash also detects corruption in the network and the client.
- * The node also verifies the content as a restore would, and withholds the file's trailer if that
- * fails.
+ * Produces a backup file, chunk by chunk. The file holds the store's state at the moment the stream
+ * was created, although the store keeps applying entries.
+ *
+ * The file's hash is computed here on the node, so that it also detects corruption in the network
+ * or the client. The content is also verified as in a restore. If verification fails, the file's
+ * trailer is not sent, so the file is visibly incomplete.
  */
 export class BackupStream {
   readonly header: BackupHeader;
@@ -132,7 +135,10 @@ export class BackupStream {
     return Buffer.from(chunk);
   }
 
-  /** Lets the store free its history again. The stream must not be read afterwards. */
+  /**
+   * Releases the snapshot, so that the store can free the old key versions that it kept for this
+   * backup. The stream must not be read afterwards.
+   */
   release(): void {
     this.#snapshot.release();
   }

@@ -10,9 +10,9 @@ import { SnapshotSize } from "./snapshot-size.ts";
 
 const MIB = 1024 * 1024;
 /**
- * The safety margin that is kept free on top of the space for the next snapshot. It leaves room to
- * log deletes, and to finish the writes in flight. On a tiny disk the margin is a quarter of the
- * disk.
+ * The safety margin that is kept free on top of the space for the next snapshot. The margin leaves
+ * room in the log for delete requests and for writes in flight. On a tiny disk the margin is a
+ * quarter of the disk.
  */
 const MARGIN_BYTES = 16 * MIB;
 /** The disk is measured at this interval, and after each MiB of entries. */
@@ -42,9 +42,9 @@ interface DiskSpaceCallbacks {
 }
 
 /**
- * Reserves disk space for the next snapshot. A node frees space only by compacting its log, and for
- * that it must first write a snapshot. So a node that wrote until its disk was full could never
- * free any (docs/internals/decisions/0051-room-for-the-next-snapshot.md).
+ * Keeps enough disk space free for the next snapshot. A node frees space only by compacting its
+ * log, and for that it must first write a snapshot. So a node that wrote until its disk was full
+ * could never free any (docs/internals/decisions/0051-room-for-the-next-snapshot.md).
  */
 export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
   readonly #node: Replica;
@@ -75,8 +75,9 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
   /** When the free space last changed by more than a MiB, and to what. */
   #lastFreeSpaceChange = { atMs: 0, freeBytes: 0 };
   /**
-   * Whether the snapshot being taken is meant for a follower that is low on disk space. The
-   * follower is sent the snapshot only once the entries that it lacks have been compacted away.
+   * Whether the snapshot being taken is meant for a follower that is low on disk space. If so,
+   * compaction must drop all entries that the snapshot covers. Otherwise Raft would send the
+   * follower those entries instead of the snapshot.
    */
   #isSnapshotForFollower = false;
 
@@ -89,7 +90,8 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
   start(): void {
     if (this.#node.directory.volume === undefined) return;
     this.#timer = this.#node.clock.after(MEASURE_INTERVAL_MS, () => this.start());
-    // Decay the count, because an admitted write may have been refused later and never stored.
+    // Halve the count on each timer tick. An admitted write may be refused later and never stored,
+    // and its bytes would otherwise be counted forever.
     this.#admittedBytes /= 2;
     this.#measure();
   }
@@ -241,9 +243,9 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
       this.#reclaimSpace(volume);
       this.#callbacks.onMeasured();
     };
-    // `finish` may start a snapshot, which calls the user's state machine, and that may throw. So
-    // run it through `clock.soon`. When the node is embedded in a user's program, the clock catches
-    // exceptions from the callbacks that it runs.
+    // `finish` may start a snapshot, which calls the user's state machine and so may throw. Run
+    // `finish` through `clock.soon`: in a node that is embedded in a user's program, `clock.soon`
+    // wraps each callback in the node's error handler.
     volume.measure((space) => clock.soon(() => finish(space)));
   }
 

@@ -58,8 +58,8 @@ export class Disk {
     this.lostFileDescription !== null || this.#node.directory.state() === "full";
 
   /**
-   * Whether the log can be written. Unlike {@link state}, this is still `ok` while space is low but
-   * not exhausted.
+   * Whether the Raft log can be written. When disk space is low but not exhausted, this returns
+   * `ok`, whereas {@link state} returns `full`.
    */
   logState(): StorageState {
     // Report lost files as `stalled`. A dedicated state would be more precise, but clients of
@@ -70,13 +70,19 @@ export class Disk {
     return state === "ok" && this.#node.driver.live.isStalled ? "stalled" : state;
   }
 
-  /** The state that the node reports. */
+  /**
+   * The storage state that the node reports to others. The same as {@link logState}, except that
+   * low disk space also counts as `full`.
+   */
   state(): StorageState {
     const state = this.logState();
     return state === "ok" && this.space.isLow ? "full" : state;
   }
 
-  /** The exhausted resource that blocks writes, such as disk space, or null if there is none. */
+  /**
+   * Describes which resource has run out and blocks writes, or returns null if none has. In the
+   * result, `isOfRoom` means that the resource is disk space or disk quota.
+   */
   shortage(): Shortage | null {
     const { directory, store } = this.#node;
     const writeShortage = this.#node.faults?.disk.shortage ?? directory.shortage();
@@ -103,8 +109,9 @@ export class Disk {
   }
 
   /**
-   * The leader's disk space check for a write that adds about `bytes` to the store. Returns a
-   * refusal if space is too low. Otherwise it counts `bytes` as in flight, and returns null.
+   * Checks, on the leader, that there is disk space for a write of about `bytes`. If so, reserves
+   * the space and returns null. Returns a refusal if the leader is low on space, if followers that
+   * the quorum needs are low on space, or if the writes in flight may fill the disk.
    */
   reserveSpaceOrRefuse(bytes: number): Refusal | null {
     const { identity, store } = this.#node;
@@ -129,7 +136,10 @@ export class Disk {
       : this.#lowSpaceFollowers.filterOutbound(to, message);
   }
 
-  /** Emits one event when storage starts to wait for an exhausted resource, and one when it resumes. */
+  /**
+   * Emits one event when writes become blocked because a resource has run out, and one when writes
+   * resume.
+   */
   #reportShortage(): void {
     const shortage = this.shortage();
     const what = shortage?.what ?? null;
@@ -147,6 +157,7 @@ export class Disk {
   }
 }
 
+/** Returns advice for the operator on how to make the store smaller. */
 function shrinkRemedyFor({ revision, compactRevision, oldVersions }: Replica["store"]): string {
   return shrinkRemedy(revision, compactRevision < revision && oldVersions.oldVersionCount > 0);
 }

@@ -9,8 +9,9 @@ import type { Timer } from "../../ports/clock.ts";
 const RETRY_MS = 1000;
 
 /**
- * Handles the deletion or replacement of a node's files. A lost snapshot is written again from
- * memory. After any other loss the node permanently stops taking part in Raft.
+ * Reacts when a running node loses a file, because something else deleted or replaced it. A lost
+ * snapshot is written again from memory. After any other loss the node withdraws: it permanently
+ * stops taking part in Raft.
  */
 export class LostFileHandler {
   readonly #node: Replica;
@@ -24,7 +25,7 @@ export class LostFileHandler {
     this.#onWithdrawn = onWithdrawn;
   }
 
-  /** Call once the driver has started. */
+  /** Starts listening for lost files. Call this after the Raft driver has started. */
   begin(): void {
     const { directory } = this.#node;
     directory.whenLost?.((loss) => this.#withdrawFromRaft(loss));
@@ -57,8 +58,8 @@ export class LostFileHandler {
 
   /**
    * Schedules a new snapshot. Taking a snapshot calls the application's state machine, which may
-   * throw. A timer is used even for a delay of 0, because an embedded node catches exceptions from
-   * timer callbacks.
+   * throw. A node that is embedded in an application catches exceptions from its timer callbacks,
+   * so this uses a timer even for a delay of 0.
    */
   #retakeSnapshotAfter(delayMs: number): void {
     this.#timer = this.#node.clock.after(delayMs, () => {

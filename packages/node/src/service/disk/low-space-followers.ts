@@ -5,9 +5,9 @@ import { hasQuorum, isVoter, type RaftView } from "../../raft/index.ts";
 import { type DiskSpace, fitsSnapshot } from "./disk-space.ts";
 
 /**
- * The most bytes of missing entries that the leader sends to a follower whose disk is full. The
- * leader sends them only if it needs that follower for a quorum, so that deletes can still commit
- * and free space. This many bytes fit in the follower's preallocated write-ahead log.
+ * If the leader needs a follower for a quorum, it sends that follower up to this many bytes of
+ * missing entries even when the follower's disk is full. Deletes can then still commit and free
+ * space. The entries fit because the follower's write-ahead log is preallocated.
  */
 const FULL_DISK_BACKLOG_MAX_BYTES = 2 * 1024 * 1024;
 

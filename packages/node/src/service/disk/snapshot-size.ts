@@ -3,6 +3,10 @@ import { PAIR_HEADER_BYTES } from "../../kv/memory/value-slabs.ts";
 import { NO_SLOT } from "../../kv/mvcc/version-table.ts";
 import { LEASE_RECORD_BYTES, STAMPED_ROW_BYTES } from "../../kv/encoding/snapshot-format.ts";
 
+/**
+ * The bytes that a snapshot needs for each version of a key, besides the key and value themselves:
+ * a row of metadata, and a header with their lengths.
+ */
 const ROW_OVERHEAD_BYTES = STAMPED_ROW_BYTES + PAIR_HEADER_BYTES;
 /** How many key changes one call of `countNextBatch` examines. That takes a few milliseconds. */
 const CHANGES_PER_STEP = 32_768;
@@ -17,8 +21,9 @@ const CHANGES_PER_STEP = 32_768;
 export class SnapshotSize {
   readonly #store: KvStateMachine;
   /**
-   * The version store and the revision for which the byte counts below were made. The reference is
-   * weak, because installing a snapshot replaces the version store.
+   * The store's `oldVersions` and `compactRevision` when counting began. If either has changed
+   * since, the byte counts below are outdated. Installing a snapshot replaces `oldVersions`, so the
+   * reference is weak to let the replaced object be freed.
    */
   #countedFor: { readonly versions: WeakRef<object>; readonly revision: number } | null = null;
   #nextChange = 0;
@@ -82,8 +87,9 @@ export class SnapshotSize {
   }
 
   /**
-   * Returns `countedBytes`, or 0 if the count is outdated. A count of 0 skips that check, because
-   * this method is called very often, and the check dereferences a weak reference, which is slow.
+   * Returns `countedBytes`, or 0 if the count is outdated. This method is called very often, and
+   * `#areCountsCurrent` is slow because it reads a weak reference. So the cheap comparison with 0
+   * comes first.
    */
   #zeroIfOutdated(countedBytes: number): number {
     return countedBytes > 0 && this.#areCountsCurrent ? countedBytes : 0;

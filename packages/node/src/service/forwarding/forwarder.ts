@@ -17,11 +17,12 @@ import { type ForwardCallback, MemberLink, type MemberRoute } from "./member-lin
 
 const STALE_CHECK_INTERVAL_MS = 100;
 /**
- * How many consecutive checks must find a link stale before it is closed despite pending requests.
- * The delay lets a leader that steps down gracefully still reply.
- * A link is a connection on which this node forwards requests to another member. It is stale if
- * that member is disconnected, or if the link was opened to reach the leader and that member no
- * longer leads.
+ * A link is a connection on which this node forwards requests to another member. A link is stale if
+ * that member is disconnected, or if the link is meant for the leader and that member no longer
+ * leads.
+ *
+ * A link with pending requests is closed only after this many consecutive checks find it stale. The
+ * delay gives a leader that steps down gracefully time to reply.
  */
 const STALE_CHECKS_MAX = 3;
 
@@ -37,12 +38,17 @@ interface TrackedLink {
 }
 
 /**
- * Forwards requests to other members, over connections called links. Each caller gets its own
- * links. So the caller's requests keep their order, and meet the same limits and backpressure as on
- * a direct connection. The receiving member never forwards a request again.
- * With TLS, a link uses this node's certificate, and names the caller in an `ActAs` message.
- * The links count against the memory budget of the caller's user. Requests are not counted here,
- * because the API server that received a request counts it until the reply arrives.
+ * Forwards client requests to other members, over connections called links. Each client (the
+ * caller) gets its own links. So the caller's requests keep their order, and are subject to the
+ * same limits and backpressure as on a direct connection. The receiving member never forwards a
+ * request again.
+ *
+ * With TLS, a link authenticates with this node's certificate. An `ActAs` message tells the member
+ * on whose behalf the requests are sent.
+ *
+ * A link's memory counts against the budget of the user that the caller is logged in as. A
+ * request's memory is not counted here, because the API server that received the request already
+ * counts it until the reply arrives.
  */
 export class Forwarder {
   readonly #node: Dependencies;
@@ -135,7 +141,7 @@ export class Forwarder {
     return tracked;
   }
 
-  /** Null: this node has no working peer connection to the member. */
+  /** How to reach the member `id`. Returns null if this node has no working peer connection to it. */
   #routeTo(id: NodeId): MemberRoute | null {
     const { transport } = this.#node;
     const { connected, address } = transport.contact(id);

@@ -27,8 +27,8 @@ const CONNECT_TIMEOUT_MS = 2000;
 const KEEP_ALIVE = { intervalMs: 500, silenceMs: 2000 } as const;
 
 /**
- * Identifies a member's process, and the address at which this node reached it. The process has
- * passed the peer handshake.
+ * Where to forward requests: a member, and the address at which this node reached it. `bootId`
+ * identifies the member's process, which was verified when the two nodes connected as Raft peers.
  */
 export interface MemberRoute {
   readonly id: NodeId;
@@ -75,9 +75,9 @@ export interface EncodedRequest {
 }
 
 /**
- * A connection over which this node forwards one caller's requests to another member. It sends each
- * request at most once and never reconnects: only the caller knows whether a request is safe to
- * repeat.
+ * A connection over which this node forwards the requests of one client (the caller) to another
+ * member. It sends each request at most once and never reconnects: only the client knows whether a
+ * request is safe to repeat.
  */
 export class MemberLink {
   readonly route: MemberRoute;
@@ -105,7 +105,7 @@ export class MemberLink {
       hello: options.hello,
       connectTimeoutMs: CONNECT_TIMEOUT_MS,
       keepAlive: KEEP_ALIVE,
-      // The forwarder bounds the bytes in flight.
+      // No limit is needed here, because the owner of this link limits the bytes in flight.
       queueMaxBytes: Infinity,
       handlers: {
         onMessage: (message) => this.#receive(message),
@@ -126,7 +126,10 @@ export class MemberLink {
     return this.#pending.size === 0;
   }
 
-  /** The frame is a copy, so the caller's read buffer is not retained. */
+  /**
+   * Encodes a request under a new request id for this link. The frame holds a copy of the request's
+   * bytes, so it does not keep the client connection's read buffer alive.
+   */
   encode(request: ClientRequest, caller: Caller): EncodedRequest {
     const linkRequestId = ++this.#lastRequestId;
     const requestLevel = this.#connection?.remoteHello.requestLevel ?? 0;
@@ -166,7 +169,7 @@ export class MemberLink {
     }
   }
 
-  /** Fails the pending requests with `reason`. Harmless when repeated. */
+  /** Closes the link, and fails the pending requests with `reason`. Later calls do nothing. */
   close(reason: string): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -188,8 +191,9 @@ export class MemberLink {
 
   #onConnected(connection: Connection): void {
     const { bootId, origin = null, epochs, replaces } = connection.remoteHello;
-    // Accept only the process that passed the peer handshake, which verified that it shares this
-    // cluster's history. A different boot id means that another process now listens at the address.
+    // Accept only the process that this node verified as a Raft peer, because only that process is
+    // known to share this cluster's history. A different boot id means that another process now
+    // listens at the address.
     if (this.#isClosed || bootId !== this.route.bootId) {
       connection.close();
       this.close("it has restarted");

@@ -33,15 +33,18 @@ interface PendingQuery {
 }
 
 /**
- * Serves queries, which read the user's custom state machine, called the application. If the
- * application has no answer yet, a query can wait, and is evaluated again whenever the state
- * changes.
+ * Serves queries. A query is a read of the application, which is the user's custom state machine.
+ * If the application has no answer yet, the query can wait like a long poll, and is evaluated again
+ * whenever the application's state changes.
  */
 export class QueryRequests {
   readonly #node: Dependencies;
   readonly #reads: ReadRequests;
+  /** Stale queries that wait for this node to apply the log up to their `minIndex`. */
   readonly #appliedIndexWaits: RevisionWaits;
+  /** Queries that wait for the application to have an answer. */
   readonly #answerWaiters: QueryWaiters;
+  /** The CPU cost of the queries so far, estimated from their running time. `#pacer` reads it. */
   readonly #workCounter = { work: 0 };
   /**
    * Limits the time spent on queries per event loop iteration. Key-value reads use a separate

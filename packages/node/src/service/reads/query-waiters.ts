@@ -5,9 +5,9 @@ import type { ServiceDependencies } from "../member-parts.ts";
 import { TurnQueue } from "../turn-queue.ts";
 
 /**
- * Converts a query's running time into work units, the node's measure of CPU cost. Queries run
- * application code, so their cost can only be measured by timing them. At this rate, 4 ms of
- * queries use up the budget of one event loop iteration.
+ * The node measures CPU cost in work units, and limits how many it spends per event loop iteration
+ * (a turn). Queries run application code, so their cost is known only by timing them. This rate
+ * converts that time into work units: 4 ms of queries use up the budget of one turn.
  */
 export const QUERY_WORK_PER_MS: number = WORK_BUDGET_PER_TURN / 4;
 
@@ -17,7 +17,7 @@ interface Waiter {
   /** The query's connection. Connections are served round-robin. */
   readonly connection: object;
   isReady(): boolean;
-  /** Called once. */
+  /** Called once, when the wait ends. `isReady` is false if the wait ended without an answer. */
   done(isReady: boolean): void;
 }
 

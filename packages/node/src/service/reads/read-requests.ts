@@ -20,7 +20,10 @@ type ReadRequest = GetRequest | RangeRequest;
 
 type ReplyCallback = (result: ClientReply | Refusal) => void;
 
-/** Backpressure: calls `build` once, as soon as the caller can accept a reply that may be large. */
+/**
+ * Applies backpressure to a read. Calls `build`, which reads the store and builds the reply, as
+ * soon as the client's connection has room for a large reply. `build` is called once.
+ */
 export type ScheduleRead = (build: () => void) => void;
 
 const NO_BACKPRESSURE: ScheduleRead = (build) => build();
@@ -32,7 +35,10 @@ export const REVISION_TIMEOUT_MS = 1000;
 export class ReadRequests {
   readonly #node: ServiceDependencies;
   readonly #revisionWaits: RevisionWaits;
-  /** The linearizable reads of this event loop iteration. */
+  /**
+   * Callbacks of the linearizable reads that arrived in this event loop iteration. They will share
+   * one ReadIndex request.
+   */
   #readIndexWaiters: ((outcome: ReadOutcome) => void)[] = [];
 
   constructor(node: ServiceDependencies) {
@@ -41,8 +47,9 @@ export class ReadRequests {
   }
 
   /**
-   * Calls `done` once, now or later. The store is read only when the reply can be sent. A delayed
-   * read is still linearizable, because the state only advances.
+   * Serves a read, and calls `done` exactly once with the reply or an error, possibly
+   * synchronously. The store is not read until the connection has room for the reply. That delay
+   * does not break linearizability, because the store's state can only become newer.
    */
   read(
     request: ReadRequest,
@@ -102,9 +109,10 @@ export class ReadRequests {
   }
 
   /**
-   * All linearizable reads of one event loop iteration share a read index. Each arrived before the
-   * index was requested, so the index covers every write acknowledged before the read (Diss. §6.4).
-   * A read that arrives after that request waits for the next read index.
+   * Waits for a read index, which all linearizable reads of one event loop iteration share. Sharing
+   * is safe because each of these reads arrived before the index was requested. The index therefore
+   * covers every write acknowledged before the read (Raft dissertation §6.4). A read that arrives
+   * after the request waits for the next read index.
    */
   #awaitReadIndex(done: (outcome: ReadOutcome) => void): void {
     const { progress, clock } = this.#node;
@@ -119,7 +127,11 @@ export class ReadRequests {
     });
   }
 
-  /** Waits for `minRevision`. The read stays linearizable, because the state only advances. */
+  /**
+   * Calls `read` once the store reaches `minRevision`, or `done` with an error if the store does
+   * not get there in time. Waiting does not break linearizability, because the store's state can
+   * only become newer.
+   */
   #whenAtRevision(
     { minRevision }: Pick<ReadRequest, "minRevision">,
     done: ReplyCallback,
@@ -171,8 +183,9 @@ export class ReadRequests {
   }
 
   /**
-   * Describes why `reply` could be misleading, or returns null if it can be sent. After a restart,
-   * this node's log may hold writes that it has not applied yet, and a stale read would miss them.
+   * After a restart, this node's log may hold writes that it has not applied yet, and a stale read
+   * would miss them. Returns an explanation if `reply` may be missing such a write, or null if
+   * `reply` can be sent.
    */
   #findMissingWrite(reply: ClientReply | Refusal, { key }: ReadRequest): string | null {
     const { driver } = this.#node;

@@ -18,11 +18,11 @@ export interface WatchCursor {
   /** That change's offset within its revision (etcd's sub-revision). */
   subRevision: number;
   /**
-   * The changes to send, as positions in the store's change log. Null if the watcher has fallen
-   * behind, and finds its changes by scanning the history.
+   * The changes to send, as positions in the store's history (`store.changes`). Null if the watcher
+   * has fallen behind, and must scan the history to find its changes.
    */
   pendingPositions: number[] | null;
-  /** The revision that has been sent only in part, or 0. */
+  /** If only some of a revision's events have been sent so far, that revision. Otherwise 0. */
   partlySentRevision: number;
 }
 

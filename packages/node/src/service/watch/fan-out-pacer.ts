@@ -1,18 +1,19 @@
 import type { Clock, Timer } from "../../ports/clock.ts";
 
 /**
- * A fan-out is "wide" if one change needs at least this many messages. Only wide fan-outs are
- * delayed.
+ * Notifications of a change are paced only if they take at least this many messages. After sending
+ * such a batch, the node pauses before it sends the next one.
  */
 const WIDE_FAN_OUT_MIN_MESSAGES = 20;
 /**
- * How much each notified connection adds to the pause after a wide fan-out. It is a few times the
- * cost of a socket write.
+ * The pause grows by this much for each connection that was notified. The value is a few times the
+ * duration of a socket write.
  */
 const PAUSE_MS_PER_CONNECTION = 0.05;
 /**
- * How much each watch that gets its own message adds to the pause. Such a message costs the client
- * more than it costs the node.
+ * Some connections need a separate message for each watch. For those, the pause grows by this much
+ * per watch instead. Processing such a message takes the client longer than sending it takes the
+ * node.
  */
 const PAUSE_MS_PER_WATCH = 0.125;
 const PAUSE_MAX_MS = 25;
@@ -26,10 +27,10 @@ interface PacedWatcher {
 }
 
 /**
- * Spaces out watch notifications that fan out to many messages. Each message has a fixed cost
- * however few events it carries, so after one wide fan-out the next waits briefly and carries more
- * events. A change after a quiet period is sent at once, and so is any change that needs few
- * messages.
+ * Paces watch notifications when one change fans out to many messages. Each message has a fixed
+ * cost, however few events it carries. So after sending a large batch of messages, the pacer pauses
+ * briefly, and events accumulate for the next batch. A change after a quiet period is sent at once,
+ * and so is any change that needs few messages.
  */
 export class FanOutPacer<W extends PacedWatcher> {
   readonly #clock: Clock;
@@ -43,7 +44,7 @@ export class FanOutPacer<W extends PacedWatcher> {
     this.#notify = notify;
   }
 
-  /** Notifies the watchers that one change has woken, now or at the end of the pause. */
+  /** Notifies the watchers affected by one change, either now or at the end of the pause. */
   notifyOrDelay(watchers: readonly W[]): void {
     if (
       watchers.length < WIDE_FAN_OUT_MIN_MESSAGES ||

@@ -16,14 +16,15 @@ import { WatcherIndex } from "./watcher-index.ts";
 const PENDING_PER_WATCHER_MAX = 1024;
 /**
  * Maximum number of queued changes across all watchers, at 8 bytes each. Each watcher may still
- * queue `PENDING_PER_WATCHER_GUARANTEED` changes regardless of this limit. The fixed amount of
- * memory that the node budgets for every watch pays for those.
+ * queue `PENDING_PER_WATCHER_GUARANTEED` changes regardless of this limit, because the node already
+ * reserves that much memory for every watch.
  */
 const PENDING_TOTAL_MAX: number = 1024 * 1024;
 const PENDING_PER_WATCHER_GUARANTEED = 32;
 /**
- * Maximum number of changes queued in one dispatch (one pass that hands new changes to their
- * watchers). Watchers that match a change after that must scan the history instead.
+ * A dispatch is one pass that adds new changes to their watchers' queues. One dispatch queues at
+ * most this many changes. Once the limit is reached, the watchers of the remaining changes must
+ * scan the history instead.
  */
 const QUEUED_PER_DISPATCH_MAX = 500_000;
 /**
@@ -32,13 +33,14 @@ const QUEUED_PER_DISPATCH_MAX = 500_000;
  */
 const WORK_PER_CHANGE = 4;
 /**
- * Work units for looking up the watchers of a key. The cost doubles if any watcher is woken. A cost
- * for the key's length is added separately.
+ * Work units for looking up the watchers of a key. The cost doubles if any watcher's connection
+ * must be notified of the change. A cost for the key's length is added separately.
  */
 const WORK_PER_LOOKUP = 30;
 /**
- * An idle watcher is notified of the store's revision this often, so that it can resume from there
- * after a compaction. With many watchers the interval grows, up to the maximum.
+ * How often an idle watcher gets a progress notification, which carries the store's current
+ * revision. The client can resume from that revision after older ones have been compacted. With
+ * many watchers the interval grows, up to `PROGRESS_INTERVAL_MAX_MS`.
  */
 const PROGRESS_INTERVAL_MIN_MS = 500;
 const PROGRESS_INTERVAL_MAX_MS = 10_000;
@@ -49,8 +51,9 @@ const PROGRESS_INTERVAL_MAX_MS = 10_000;
 const REQUESTED_PROGRESS_INTERVAL_MAX_MS = 2000;
 const PROGRESS_MS_PER_WATCHER = 2;
 /**
- * The interval of the retention timer. Even compacted changes stay available to watchers for
- * between one and two intervals, so that a compaction does not end a watch whose client keeps up.
+ * The interval of the retention timer, which lets the store free old changes. A dispatched change
+ * is kept for one to two intervals, even if it is compacted. So a compaction does not end a watch
+ * whose client keeps up.
  */
 const RETENTION_INTERVAL_MS = 2500;
 
@@ -67,10 +70,12 @@ export interface WatchSink {
    */
   onWatcherReady(watcher: Watcher): void;
   /**
-   * Whether the sink's watchers may skip automatically compacted revisions in which their keys did
-   * not change. This is for etcd's clients. A native client gets regular progress notifications, so
-   * even an idle watch resumes from a recent revision. etcd's clients do not expect those
-   * notifications, so an idle watch may resume from a compacted revision.
+   * Whether a watch may start from a revision that automatic compaction has removed, provided that
+   * the watched keys did not change in the removed revisions.
+   *
+   * etcd's clients need this. They get no regular progress notifications, so an idle watch may
+   * resume from a very old revision. Quorate's own client gets those notifications, and so resumes
+   * from a recent revision.
    */
   readonly skipsCompacted?: boolean;
 }
@@ -112,10 +117,7 @@ export class WatchHub {
   readonly #watchers = new Set<Watcher>();
   readonly #caughtUpWatcherIndex = new WatcherIndex<Watcher>();
   readonly #pacer: FanOutPacer<Watcher>;
-  /**
-   * Defers work to later event loop iterations (turns) once the current iteration's work budget is
-   * spent.
-   */
+  /** Defers work to later event loop iterations once the current iteration's work budget is spent. */
   readonly #turnQueue: TurnQueue;
   /** Checks that a watcher's key range had no events in compacted revisions. */
   readonly #idleRangeProofs: IdleProofs;
@@ -307,6 +309,7 @@ export class WatchHub {
     });
   }
 
+  /** Tells the watcher's sink that a message may be ready, unless the watch has been closed. */
   #wake(watcher: Watcher): void {
     if (this.#watchers.has(watcher)) watcher.sink.onWatcherReady(watcher);
   }
@@ -322,6 +325,12 @@ export class WatchHub {
     return true;
   }
 
+  /**
+   * Handles a watcher whose next revision has been compacted. If the sink allows skipping
+   * (`skipsCompacted`), each call runs one step of a scan that checks whether the watcher has
+   * missed a change. If no change was missed, the watcher moves past the compacted revisions. The
+   * result has the same meaning as in {@link next}.
+   */
   #skipCompacted(watcher: Watcher): WatchMessage | "compacted" | null {
     const { sink, request, revision, pendingPositions, partlySentRevision } = watcher;
     if (sink.skipsCompacted !== true || pendingPositions !== null || partlySentRevision > 0) {
@@ -397,7 +406,10 @@ export class WatchHub {
     watcher.subRevision = position - changes.placeOf(watcher.revision);
   }
 
-  /** Ends the watcher's scan. From now on, changes are dispatched to it through the index. */
+  /**
+   * Ends the watcher's scan of the history. From now on, `#dispatch` queues new changes for the
+   * watcher.
+   */
   #markCaughtUp(watcher: Watcher): void {
     if (watcher.pendingPositions !== null) return;
     watcher.pendingPositions = [];
@@ -430,8 +442,8 @@ export class WatchHub {
 
   #dispatch(): void {
     this.#isDispatchPaused = false;
-    // Without watchers no changes are retained, so the dispatch position may be compacted and must
-    // not be read.
+    // While there are no watchers, the store keeps no changes for them. The change at
+    // `#dispatchPosition` may have been discarded, and must not be read.
     if (this.#watchers.size === 0) return;
     const { changes } = this.#store;
     let queued = 0;
@@ -498,7 +510,8 @@ export class WatchHub {
    */
   #needsProgress({ request, sentRevision, lastSentAtMs }: Watcher, nowMs: number): boolean {
     const { revision, compactRevision } = this.#store;
-    // A watch that waits for a future revision is sent nothing before it.
+    // There is no progress to report: the client already knows the store's revision, or the watch
+    // starts at a future revision.
     if (sentRevision >= revision) return false;
     if (this.#isStopping) return true;
     const maxMs =

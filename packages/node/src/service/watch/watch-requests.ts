@@ -15,7 +15,7 @@ type WatchedStore = Pick<KvStateMachine, "revision" | "compactRevision" | "level
  * room to send.
  */
 export interface OpenWatch {
-  /** The watcher's own copy of the request, whose key range selects the events. */
+  /** A copy of the request that opened the watch. Its key range selects the events. */
   readonly request: WatchRequest;
   /** The first reply to send. */
   readonly createdReply: WatchCreated;
@@ -23,8 +23,8 @@ export interface OpenWatch {
   next(): WatchEvents | Refusal | null;
   /**
    * Lets several watches reuse one message. `message` must have just come from another watch's
-   * `next`. If this watch would produce the same message, the method skips past it and returns
-   * true. The caller must then deliver `message` for this watch too.
+   * `next`. If this watch would produce the same events, this watch advances past them, and the
+   * method returns true. The caller must then deliver `message` for this watch too.
    */
   tryShareMessage(message: WatchEvents): boolean;
   /**

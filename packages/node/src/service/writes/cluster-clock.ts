@@ -5,7 +5,7 @@ import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { RaftView } from "../../raft/index.ts";
 import { GRACE_MAX_MS, Outages } from "./outages.ts";
 
-/** While there are leases, a working leader proposes a timestamp at least this often. */
+/** While any lease exists, a healthy leader proposes a timestamped command at least this often. */
 const TIMESTAMP_GAP_MAX_MS = 1250;
 /**
  * A new leader advances the cluster clock by the time that has passed since it received its last
@@ -17,18 +17,22 @@ const IDLE_ADVANCE_MAX_MS = 10_000;
 type Store = Pick<KvStateMachine, "clusterTimeMs" | "leaseCount">;
 
 /**
- * The time that a leader stamps on its commands, and by which sessions and leases expire (Diss.
- * §6.3). A new leader continues from the timestamp of the newest command in its log, plus the
- * monotonic time since it received that command. The command was received after it was stamped, so
- * the new leader's time is never ahead of the previous leader's. Wall clocks, clock skew and leader
- * changes therefore never expire anything early.
- * An outage is a period without commits, in which clients cannot renew their leases. This clock
- * stops during an outage. Afterwards it is set back by a grace period, which gives clients time to
- * renew.
- * Expiry uses the store's time, which in every Quorate release is the highest timestamp applied so
- * far. So if this clock is set back by 2 s, the store's time stands still for 2 s, and nothing
- * expires. If the leader changes meanwhile, the next leader continues from the set-back timestamps
- * in its log, so the rest of the grace period still applies (decision 0039).
+ * Provides the cluster time, which decides when sessions and leases expire (Raft dissertation
+ * §6.3). The leader puts this time in each command as a timestamp.
+ *
+ * A new leader starts from the newest timestamp in its log, plus the monotonic time since it
+ * received that command. The command arrived after it was timestamped, so the new leader's clock is
+ * never ahead of the previous leader's. Wall clocks, clock skew and leader changes therefore never
+ * expire anything early.
+ *
+ * During an outage, the cluster cannot commit, so clients cannot renew their leases. This clock
+ * stops during the outage. Afterwards, clients get a grace period in which to renew.
+ *
+ * The grace period works by moving this clock backwards. In every Quorate release, the store
+ * expires leases by the highest timestamp that it has applied. If this clock moves back 2 s, that
+ * highest timestamp stays the same for 2 s, and nothing expires. A leader elected meanwhile
+ * continues from the lower timestamps in its log, so the rest of the grace period still applies
+ * (decision 0039).
  */
 export class ClusterClock {
   readonly #nowMs: () => number;
@@ -36,7 +40,7 @@ export class ClusterClock {
   readonly #newestStampMs: () => number | null;
   readonly #outages: Outages;
   #lastEntryReceivedMs: number;
-  /** Null before the first step. */
+  /** Null until {@link onStep} is first called. */
   #currentTerm: Term | null = null;
   /** When this node last heard from the leader of its term. */
   #lastLeaderContactMs = -Infinity;
@@ -72,7 +76,10 @@ export class ClusterClock {
     this.#lastEntryReceivedMs = nowMs();
   }
 
-  /** Call after each step of the core, and several times a second on a leader. */
+  /**
+   * Call each time the Raft core has processed an input, with its state before and after. On a
+   * leader, also call several times a second.
+   */
   onStep(before: RaftView, after: RaftView, acceptsWrites = true): void {
     const nowMs = this.#nowMs();
     if (this.#currentTerm === null && before.lastLogIndex > 0) this.#outages.onRestart(nowMs);
@@ -133,9 +140,9 @@ export class ClusterClock {
   }
 
   /**
-   * Ends a period without a working leader. There is a limit on how often short outages earn a
-   * grace period. Followers record each outage too, so that this limit still holds when one of them
-   * becomes the leader.
+   * Records that the cluster has a working leader again. Grace periods after short outages are
+   * rate-limited. Followers also record each outage, so that they can enforce the rate limit if
+   * they become the leader.
    */
   #endOutage({ role, leaderId }: RaftView, nowMs: number): void {
     if (leaderId === null || this.#leaderLostAtMs === null) return;
@@ -147,10 +154,10 @@ export class ClusterClock {
     const { clusterTimeMs, leaseCount } = this.#store;
     const newestMs = this.#newestStampMs() ?? clusterTimeMs;
     const sinceLastEntryMs = nowMs - this.#lastEntryReceivedMs;
-    // `#leaderLostAtMs` can be later than the real start of the outage. This node may have been
-    // frozen along with the old leader, or that leader may have been unable to write. While there
-    // are leases, a working leader sends timestamps regularly. So the time by which the next
-    // timestamp is overdue also counts as downtime.
+    // Estimate the downtime. `#leaderLostAtMs` can be later than the real start of the outage: this
+    // node's process may have been paused along with the old leader's, or that leader may have been
+    // unable to write. While leases exist, a healthy leader sends an entry at least every
+    // `TIMESTAMP_GAP_MAX_MS`. Any silence beyond that interval therefore also counts as downtime.
     const overdueMs = leaseCount > 0 ? sinceLastEntryMs - TIMESTAMP_GAP_MAX_MS : 0;
     const downMs = Math.max(overdueMs, nowMs - (this.#leaderLostAtMs ?? nowMs));
     this.#lastTermAsLeader = term;

@@ -1,7 +1,7 @@
 /*
- * Refusals of transactions that are too long or too expensive. Each leader decides this from its
- * own settings and its own estimate of the work, so another leader might accept the same
- * transaction.
+ * Refuses transactions that have too many operations, or would take too long to execute. Each
+ * leader decides from its own settings and its own cost estimate, so another leader might accept
+ * the same transaction.
  */
 import { isDeepStrictEqual } from "node:util";
 import type { ClientReply, Transaction, TxnRequest } from "@quorate/wire";
@@ -28,9 +28,10 @@ export function excessiveWorkRefusal(work: number): Refusal {
 }
 
 /**
- * Checks a transaction against the leader's `max-txn-ops` setting, and returns null if it may be
- * proposed. The setting takes effect only once every member supports long transactions. Until then,
- * the default limit applies.
+ * Checks a transaction's operation count against the leader's `max-txn-ops` setting. Returns null
+ * if the transaction may be proposed. The setting takes effect only once every member supports
+ * transactions above the default limit (`supportsLongTransactions`). Until then, the default limit
+ * applies.
  */
 export function checkTransactionLength(
   transaction: Transaction,
@@ -76,12 +77,14 @@ function describeHowToRaiseLimit(
 /**
  * Builds a placeholder: a transaction that always fails, which the leader proposes in place of a
  * refused transaction.
- * The leader cannot simply reply with the refusal. To a client with a session, a refusal means that
- * no attempt of that write will ever be applied. But another attempt may be in the log already, or
- * may yet reach a leader that accepts it.
- * The placeholder has the write's serial number, so the session treats it as one more attempt. If
- * the placeholder is applied first, its failure becomes the result of all attempts. Otherwise its
- * reply shows that the write was already applied.
+ *
+ * The leader cannot simply reply with the refusal. For a client with a session, a refusal
+ * guarantees that the write will never be applied. But the client may have sent the write more than
+ * once. Another copy may already be in the log, or may still reach a leader that accepts it.
+ *
+ * The placeholder keeps the write's session and serial number, so the store deduplicates it like
+ * any other copy. If the placeholder is applied first, all copies get its failure as their result.
+ * Otherwise, the placeholder's reply shows that the write was already applied.
  */
 export function placeholderFor(request: TxnRequest): TxnRequest {
   return { ...request, transaction: TOO_DEEP_TRANSACTION };
@@ -97,8 +100,9 @@ export function isPlaceholder({ session, transaction }: TxnRequest): boolean {
 }
 
 /**
- * Maps the reply to a placeholder to the refusal of the original transaction. Null if the reply can
- * be passed on unchanged.
+ * Given the `reply` that a placeholder got, returns the error to send to the client. If the
+ * placeholder failed as intended, that error is the original `refusal`. If another copy of the
+ * write was applied first, the error says so. Null if `reply` can be passed on unchanged.
  */
 export function placeholderRefusal(reply: ClientReply, refusal: Refusal): Refusal | null {
   if (reply.type === "ErrorReply") return reply.code === "tooManyOperations" ? refusal : null;

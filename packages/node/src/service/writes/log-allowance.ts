@@ -7,25 +7,25 @@ import { LOG_RESERVE_BYTES } from "../../driver/snapshot-taker.ts";
 /** A write's size in the log, without its keys and values. */
 const WRITE_OVERHEAD_BYTES = 64;
 /**
- * The fraction of the remaining reserve that one connection may take. The reserve is extra log
- * space for writes that exceed the regular limit of {@link LogAllowance}. Each connection gets only
- * a fraction of what is left, so the reserve never runs out.
+ * While a snapshot is being written, the log may grow only by a limited number of bytes: the
+ * allowance. Writes beyond the allowance use a reserve of `LOG_RESERVE_BYTES`. One connection may
+ * take only this fraction of what is left of the reserve, so the reserve never runs out.
  */
 const RESERVE_SHARE = 1 / 128;
 
 interface AllowanceUsage {
   readonly snapshotIndex: number;
-  /** Includes the writes that are not applied yet. */
+  /** The size of the writes accepted during this snapshot, including those that are not applied yet. */
   admittedBytes: number;
   reserveUsedBytes: number;
   readonly reserveUsedByAddress: Map<string, number>;
 }
 
 /**
- * Limits how much a leader's log may grow while a snapshot is being written. The regular allowance
- * (`allowedSoFarBytes`) grows as the snapshot progresses. Once it is used up, each connection may
- * still take a small share of a reserve. Connections that write little can thus continue while the
- * snapshot makes no progress, as during its final sync.
+ * Limits how much a leader's log may grow while a snapshot is being written. The allowance
+ * (`allowedSoFarBytes`) grows as more of the snapshot is written. Once the allowance is used up,
+ * each connection may still take a small share of the reserve. So a connection that writes little
+ * is not blocked when the allowance stops growing, for example during the snapshot's final fsync.
  */
 export class LogAllowance {
   readonly #driver: Pick<RaftDriver<unknown>, "logGrowth" | "live">;

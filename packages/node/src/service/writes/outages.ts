@@ -9,6 +9,7 @@ export const GRACE_MAX_MS = 10_000;
  * failover with the default timeouts, and well below the shortest lease TTL.
  */
 const OUTAGE_MIN_MS = 750;
+/** An outage of at most this length counts as short. */
 const SHORT_OUTAGE_MAX_MS = 5000;
 /**
  * The rate limit on short outages. Up to this many in a row get a grace period. After that, only
@@ -31,8 +32,8 @@ export class Outages {
   readonly #outageThresholdMs: number;
 
   /**
-   * `messageDelayMs` is the delay that the setting `slow` adds to each message. A commit then takes
-   * two such delays, which must not count as an outage.
+   * `messageDelayMs` is the artificial delay of each message when the cluster runs in slow motion
+   * (the setting `slow`). A commit then takes two such delays, which must not count as an outage.
    */
   constructor(messageDelayMs: number) {
     this.#outageThresholdMs = OUTAGE_MIN_MS + 2 * messageDelayMs;
@@ -47,9 +48,9 @@ export class Outages {
   }
 
   /**
-   * How much lease time elapses during a period without commits that does not count as an outage.
-   * Some must elapse, so that abandoned leases still expire. It is capped, so that a lease does not
-   * expire just because its renewal could not commit.
+   * How far leases count down during a period without commits that is not an outage. Leases must
+   * count down a little, so that abandoned leases still expire. The amount is capped, so that a
+   * lease does not expire just because its renewal could not commit.
    */
   elapsedLeaseTimeMs(downMs: number): number {
     return Math.min(downMs, this.#outageThresholdMs);

@@ -37,12 +37,14 @@ export class Proposer {
   }
 
   /**
-   * Stamps the command with the cluster time, encodes it and proposes it. If the command is too
-   * large for a log entry, returns a refusal and never calls `done`. Only a transaction or an
-   * application's command can be that large.
-   * The encoding depends on the store's level, which is the version of its data format. `principal`
-   * is the user who sent the command. It is encoded only from level 5 on, because an older member
-   * would skip an entry that names a user.
+   * Adds a timestamp from the cluster clock to the command, encodes the command and proposes it. If
+   * the command is too large for a log entry, returns a refusal and never calls `done`. Only a
+   * transaction or an application's command can be that large.
+   *
+   * The encoding depends on the version of the store's data format, `store.level`. Each version
+   * adds named features, which `hasFeature` checks. `principal` is the user who sent the command.
+   * It is encoded only from version 5 on, because an older member would skip an entry that names a
+   * user.
    */
   propose(
     command: Command,
@@ -54,9 +56,10 @@ export class Proposer {
     if (role === "leader") this.beforeCommand(currentTerm);
     const clusterTimeMs = this.#clusterClock.stamp(currentTerm);
     const encode = hasFeature(this.#store, "access") ? encodeCommand : encodeAnonymous;
-    // An entry may carry a wall-clock timestamp only at a level that has the "stamps" feature. For
-    // an upgrade command, check the level that it upgrades to, not the current one. That is safe,
-    // because an upgrade is proposed only once every member supports the new level.
+    // An entry may include the wall-clock time only if the format version supports that (the
+    // "stamps" feature). An upgrade command raises the version, so for that command, check the new
+    // version. That is safe, because an upgrade is proposed only once every member supports the new
+    // version.
     const includesWallTime = hasFeature(
       command.kind === "upgrade" ? command : this.#store,
       "stamps",

@@ -13,8 +13,9 @@ import type { WriteRequest } from "./write-requests.ts";
 import { growsStore } from "../request-traits.ts";
 
 /**
- * Rejects writes that would grow a full store, or exceed the limits on leases and stored replies.
- * It sees only applied entries, so the writes in flight can exceed each limit.
+ * Rejects writes that would grow a full store, or exceed the limit on leases or on the replies that
+ * sessions cache for retries. Usage is measured from applied entries only, so writes in flight can
+ * exceed each limit.
  */
 export class StoreQuota {
   readonly #store: KvStateMachine;
@@ -49,12 +50,14 @@ export class StoreQuota {
   }
 
   /**
-   * Limits the replies that sessions store until their clients acknowledge them. Each session may
-   * always store `GUARANTEED_REPLIES_PER_SESSION` replies. Any beyond that are "extra", and all
-   * sessions share one limit on those.
-   * A session's count is taken from the request, as `serial - ackedBelow`, because the store does
-   * not know about writes in flight. A client is never stuck: its oldest write is always allowed,
-   * and each reply that it acknowledges makes room for another write.
+   * Limits the replies that sessions cache until their clients acknowledge them. Each session may
+   * always cache `GUARANTEED_REPLIES_PER_SESSION` replies. All sessions share one limit,
+   * `extraReplies`, on replies beyond that.
+   *
+   * The store does not know about writes in flight, so a session's count comes from the request:
+   * this write's sequence number (`serial`) minus that of the oldest unacknowledged write
+   * (`ackedBelow`). A client is never stuck: its oldest write is always allowed, and each reply
+   * that it acknowledges makes room for another write.
    */
   #checkReplies(request: WriteRequest): Refusal | null {
     const { extraReplies: maxExtraReplies } = this.#countLimits;
@@ -90,8 +93,8 @@ export class StoreQuota {
 
   /**
    * Rejects a write while the store is too far over its quota and compacted values are still
-   * waiting to be freed. Freeing them will make room, so the code is `overloaded`, which clients
-   * retry.
+   * waiting to be freed (`isSweepBehind`). Freeing them will make room, so the error code is
+   * `overloaded`, which clients retry.
    */
   #checkUnfreedVersions(request: WriteRequest): Refusal | null {
     const ceilingBytes = this.#limits.maxBytes + overQuotaAllowanceBytes(this.#limits);

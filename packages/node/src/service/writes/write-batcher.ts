@@ -30,10 +30,11 @@ const BATCH_MAX_BYTES: number = 64 * 1024;
 const CHANGE_OVERHEAD_BYTES = 64;
 
 /**
- * The size charged to a batch for each step (comparison or operation) of a transaction, besides the
- * key and value. It is deliberately far more than a step's encoded size, so that a full batch has
- * no more steps than one large transaction. More steps would block the event loop for too long:
- * each may read a stored value, and a member applies the whole entry without yielding.
+ * The number of bytes that each step (comparison or operation) of a transaction counts towards the
+ * batch size, besides its key and value. This is deliberately far more than a step's encoded size,
+ * so that a full batch has no more steps than one large transaction. More steps would block the
+ * event loop for too long: each step may read a stored value, and a member applies the whole entry
+ * without yielding.
  */
 const STEP_OVERHEAD_BYTES = 256;
 
@@ -70,7 +71,8 @@ function chargedBytesOfChange(change: ListedChange): number {
 
 /**
  * Batches the puts, deletes and transactions that arrive in one event loop iteration into one log
- * entry. Every member then pays for the checksum and the database row only once.
+ * entry. Each member then computes one checksum and stores one database row per batch, instead of
+ * one per write.
  */
 export class WriteBatcher<Waiter> {
   readonly #driver: Pick<RaftDriver<KvResult>, "beforeNextBatch">;

@@ -82,7 +82,10 @@ interface PendingWrite {
   readonly proposedAtMs: number | null;
 }
 
-/** Serves requests that go through the log: store changes and session changes (Diss. §6.3). */
+/**
+ * Serves requests that go through the log: changes to the store and to client sessions (Raft
+ * dissertation §6.3).
+ */
 export class WriteRequests {
   readonly #node: ServiceDependencies;
   readonly #batcher: WriteBatcher<PendingWrite>;
@@ -212,8 +215,8 @@ export class WriteRequests {
   }
 
   /**
-   * Batching must be enabled for the cluster: a member that does not support it would skip the
-   * whole entry.
+   * Whether the write may share a log entry with other writes. The cluster must have enabled
+   * batching, because an older member would skip an entry that holds a batch.
    */
   #canBatch(request: WriteRequest): request is BatchableRequest {
     const { store, driver } = this.#node;
@@ -225,7 +228,10 @@ export class WriteRequests {
     return isKeyChange && hasFeature(store, "batchedWrites");
   }
 
-  /** Rejects commands that a member may not support: version 0.1 would silently skip them. */
+  /**
+   * Refuses a request that needs a feature which the cluster has not enabled. A member that runs
+   * version 0.1 would silently skip such a command.
+   */
   #checkSupported(request: WriteRequest): Refusal | null {
     const { store, driver } = this.#node;
     const { type } = request;
@@ -246,16 +252,17 @@ export class WriteRequests {
       driver.live.role === "leader"
     ) {
       // Without the feature `randomSessionIds`, a session's id is a log index. A cluster re-created
-      // at the same addresses would reuse that id. `expectedLevel` is the feature level that the
-      // cluster is upgrading to. If that level has random ids, make the client retry after the
-      // upgrade.
+      // at the same addresses could give the same id to another client. So if an automatic upgrade
+      // is about to enable random ids, make the client retry afterwards. `expectedLevel` identifies
+      // the features that the upgrade will enable.
       const message =
         "the cluster is still enabling the features that its members support; retry shortly";
       return hasFeature({ level: this.#node.upgradeHold.expectedLevel }, "randomSessionIds")
         ? { code: "notReady", message }
         : null;
     }
-    // On a follower the proposal fails anyway, with a reply that names the leader.
+    // Only the leader runs the remaining checks. On a follower the proposal fails anyway, with a
+    // reply that names the leader.
     if (hasFeature(store, "largeValues") || driver.live.role !== "leader") return null;
     const isSupported = hasFeature(store, "mvcc") || CLIENT_REQUESTS[type].capability === undefined;
     return isSupported ? checkValueSizes(request) : { code: "notUpgraded" };
@@ -330,8 +337,8 @@ export function validateWrite(request: WriteRequest): Refusal | null {
 }
 
 /**
- * Converts a request to a change. Its `clusterTimeMs` is 0, because the enclosing log entry carries
- * the timestamp.
+ * Converts a request to the form that is stored in the log. `clusterTimeMs` is left at 0, because
+ * the log entry that holds the change has its own timestamp.
  */
 function toChange(request: BatchableRequest, principal: Principal | null): ListedChange {
   if (request.type === "Txn") {
@@ -366,8 +373,8 @@ const FORGOTTEN_REPLY_REFUSAL: Refusal = {
 };
 
 /**
- * Returns `{ coversCommands: true }` if sessions also deduplicate application commands, and
- * otherwise `{}`. The result is spread into replies, to inform the client.
+ * The reply field that tells a client whether its session also deduplicates commands for the custom
+ * state machine. Returns `{ coversCommands: true }` if so, and otherwise `{}`.
  */
 function coversCommandsField(store: ServiceDependencies["store"]): {
   readonly coversCommands?: true;

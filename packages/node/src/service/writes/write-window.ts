@@ -8,9 +8,10 @@ import { LogAllowance, loggedBytes } from "./log-allowance.ts";
 import type { WriteRequest } from "./write-requests.ts";
 
 /**
- * The window limits the bytes that have been proposed but not yet answered. Only writes of at least
- * this size count against it. Smaller writes are exempt, because one connection cannot have enough
- * of them in flight to saturate a slow link for long.
+ * The leader limits the total size of the writes that it has proposed but not yet answered. That
+ * limit is called the window, as in TCP. Only writes of at least this size count against the
+ * window. Smaller writes are exempt, because one connection cannot have enough of them in flight to
+ * saturate a slow link for long.
  */
 const LARGE_WRITE_MIN_BYTES: number = 16 * 1024;
 const WINDOW_MIN_BYTES: number = 256 * 1024;
@@ -55,9 +56,10 @@ interface QueuedWrite extends Write {
 }
 
 /**
- * Backpressure for writes that outpace a network link or a snapshot. Entries commit in log order.
- * If many large writes entered the log at once, a lease keep-alive behind them could commit too
- * late, and the lease would expire.
+ * Backpressure for writes that arrive faster than the leader can replicate them, or can compact its
+ * log with a snapshot. Entries commit in log order. If many large writes entered the log at once, a
+ * lease keep-alive behind them could commit too late, and the lease would expire.
+ *
  * So a write waits here, before it is proposed, if it would exceed the window of bytes in flight or
  * the limit on log growth during a snapshot. Each connection's writes stay in order, and
  * connections are served round-robin.
@@ -72,7 +74,7 @@ export class WriteWindow {
   readonly #queues = new Map<string, Set<QueuedWrite>>();
   #inFlightBytes = 0;
   #windowBytes: number = WINDOW_MIN_BYTES;
-  /** Whether a queued write waits for the window. */
+  /** Whether a queued write is waiting for room in the window. */
   #isWindowFull = false;
   #isDrainScheduled = false;
   #isDrainRetryScheduled = false;
@@ -168,7 +170,10 @@ export class WriteWindow {
     }
   }
 
-  /** Deferred, because the driver may be in the middle of applying entries. */
+  /**
+   * Schedules a pass over the queued writes. The pass does not run at once, because the Raft driver
+   * may be in the middle of applying entries.
+   */
   #drainSoon(): void {
     if (this.#isDrainScheduled || this.#queues.size === 0) return;
     this.#isDrainScheduled = true;

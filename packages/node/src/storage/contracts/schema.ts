@@ -1,13 +1,14 @@
 /**
- * The format of a new data directory. Release 0.1 can read it. See
- * docs/reference/data-directory.md.
+ * The format version that a new data directory starts with. Quorate 0.1, the first release, can
+ * read this format. See docs/reference/data-directory.md.
  */
 export const FORMAT_FIRST_RELEASE = 2;
 
 /**
- * The highest directory format that this release opens. Formats 3 to 11 have the same tables as
- * format 2. Format N only signals that the log may use version N - 1 of the store's command set. An
- * earlier release then refuses the directory, instead of skipping commands that it does not know.
+ * The highest data directory format that this release can open. Formats 3 to 11 have the same
+ * tables as format 2, and differ only in which state machine commands the log may contain: format N
+ * allows the commands of version N - 1. Raising the format makes an older release refuse the
+ * directory, instead of skipping commands that it does not know.
  */
 export const FORMAT_NEWEST = 11;
 
@@ -42,7 +43,10 @@ export const RECOVERY_FOLDER = "recovery";
  */
 export const PAGE_BYTES: number = 8 * 1024;
 
-/** "Qrte": what `file(1)` and `PRAGMA application_id` show. */
+/**
+ * Identifies an SQLite file as Quorate's. The value is "Qrte" in ASCII, and is shown by `file(1)`
+ * and `PRAGMA application_id`.
+ */
 export const APPLICATION_ID = 0x51727465;
 
 /** Tables that have not changed since format 1. */
@@ -115,8 +119,9 @@ CREATE TABLE peers (
 `;
 
 /**
- * Names follow the paper, so that any SQLite tool shows currentTerm, votedFor and the log. Every
- * `checksum` is a CRC-32: over (index, term, kind, data) for an entry, and over the remaining
- * columns for other rows.
+ * The SQL that creates all tables. Names follow the Raft paper, so that `currentTerm`, `votedFor`
+ * and the log are easy to recognize in any SQLite tool. Every `checksum` is a CRC-32. For a log
+ * entry, it covers the index, term, kind and data. For any other row, it covers the remaining
+ * columns.
  */
 export const SCHEMA: string = FORMAT_1_TABLES + FORMAT_2_TABLES;

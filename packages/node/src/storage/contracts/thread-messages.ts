@@ -7,8 +7,8 @@ import type { StorageErrorRecord } from "../failures/storage-error.ts";
 /** The cluster and node that a directory belongs to, as assigned at bootstrap. */
 export interface DirectoryIdentity {
   /**
-   * The version of the directory format. It starts at 2, and
-   * {@link SqliteStorage.requireStoreLevel} raises it.
+   * The version of the directory format. It starts at 2. {@link SqliteStorage.requireStoreLevel}
+   * raises it, so that older releases refuse to open data that they do not understand.
    */
   readonly formatVersion: number;
   readonly clusterId: ClusterId;
@@ -24,7 +24,7 @@ export interface DirectoryIdentity {
   readonly bootNumber: number;
 }
 
-/** The identity that a peer presented when it was last admitted. */
+/** The identity that a peer presented in the last handshake that this node accepted from it. */
 export interface PeerIdentity {
   readonly incarnation: Incarnation;
   /**
@@ -52,8 +52,9 @@ export interface StorageThreadOptions {
 }
 
 /**
- * A request to the storage thread. `ticket` is a sequence number (1, 2, 3, …) that all kinds of
- * writes share.
+ * A request to the storage thread. Each write has a `ticket`: a sequence number (1, 2, 3, …),
+ * counted across all kinds of writes. The thread uses the ticket to report that the write is
+ * durable.
  */
 export type StorageRequest =
   | {
@@ -62,7 +63,7 @@ export type StorageRequest =
       readonly hardState: HardState | null;
       /** The entries in the format of `encodeEntries`, or null if there are none. */
       readonly records: Uint8Array | null;
-      /** A snapshot to switch to before `records` are stored, or null. */
+      /** A snapshot that replaces the start of the log before `records` are stored, or null. */
       readonly snapshot: SnapshotSwitch | null;
       /** Whether to clear the stored `voteFloor`; see {@link DirectoryContents}. */
       readonly clearsVoteFloor: boolean;
@@ -87,7 +88,10 @@ export type StorageRequest =
 
 export type StorageWrite = Extract<StorageRequest, { readonly ticket: number }>;
 
-/** A directory's contents, except for the entries, which are sent earlier in chunks. */
+/**
+ * What the storage thread read when it opened the data directory. The log entries are not included:
+ * the thread sends them beforehand, in `entries` reports.
+ */
 export interface DirectoryContents {
   readonly identity: DirectoryIdentity;
   readonly addresses: readonly (readonly [NodeId, string])[];
@@ -97,9 +101,9 @@ export interface DirectoryContents {
   /** The index and term of the entry that precedes the first one in the log. */
   readonly beforeFirst: EntryId;
   /**
-   * Set after a damaged log was truncated: an upper bound on the index and term at which the log
-   * used to end. The node may have acknowledged the lost entries, so it votes only for candidates
-   * whose logs are at least as up to date as this bound.
+   * Normally null. If a damaged log was truncated, the node may have lost entries that it had
+   * acknowledged. This field then holds the highest index and term that a lost entry could have
+   * had. The node votes only for candidates whose logs are at least that up to date.
    */
   readonly voteFloor: EntryId | null;
   /** Describes the damage that was found and truncated at startup, or null if there was none. */

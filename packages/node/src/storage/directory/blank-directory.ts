@@ -16,6 +16,10 @@ import { DirectoryGuard } from "../failures/directory-guard.ts";
 import { DirectoryLock, explainLockedDirectory } from "./directory-lock.ts";
 import { adoptStagedRestore, RESTORE_FOLDER, StagedRestore } from "./staged-restore.ts";
 
+/**
+ * The SQLite file in which a node keeps its state while it waits to bootstrap or join a cluster.
+ * Such a node has no Raft data yet, and its data directory is called blank.
+ */
 export const WAITING_FILE = "waiting.db";
 const WAITING_FILES = [WAITING_FILE, `${WAITING_FILE}-journal`];
 
@@ -47,8 +51,8 @@ export interface BlankDirectoryOptions {
   readonly nodeId: NodeId;
   readonly addresses: ReadonlyMap<NodeId, string>;
   /**
-   * Whether `quorate recover` has set this directory's data aside. The directory is then known to
-   * be this node's, so it need not be empty.
+   * True if `quorate recover` has taken this node's old Raft data out of service ("sealed" it). The
+   * existing files are then known to belong to this node, so the directory need not be empty.
    */
   readonly isSealed?: boolean;
 }
@@ -79,7 +83,8 @@ export class BlankDirectory implements WaitingDirectory {
   }
 
   /**
-   * Creates the directory if necessary, and locks it. Null if it has a member's data.
+   * Creates the directory if necessary, and locks it. Returns null if the directory already
+   * contains Raft data.
    *
    * @throws StorageError `notEmpty`, `locked`, `otherNode`, `damaged`, `full` or `io`.
    */
@@ -92,8 +97,8 @@ export class BlankDirectory implements WaitingDirectory {
       const guard = new DirectoryGuard(directory);
       requireNoOrphanedFiles(directory);
       requireEmpty(directory, toleratedFiles(options));
-      // Check the permission first: a new volume belongs to root, and SQLite's error would not name
-      // the cause.
+      // Check write permission first. A newly created volume is owned by root, and SQLite's error
+      // would not say that permissions are the problem.
       fs.accessSync(directory, fs.constants.W_OK);
       database = new SqliteDatabase(join(directory, WAITING_FILE), { timeout: 0 });
       database.pragma("locking_mode = EXCLUSIVE");
@@ -104,7 +109,8 @@ export class BlankDirectory implements WaitingDirectory {
       database.pragma("fullfsync = ON");
       database.exec(`BEGIN EXCLUSIVE; ${SCHEMA}; COMMIT`);
       syncFolder(directory);
-      // The previous holder of the lock may have become a member since the first check.
+      // Check again, now that we hold the lock. Another process may have written a member's data
+      // here since the first check.
       requireEmpty(directory, toleratedFiles(options));
       const blank = new BlankDirectory(options, database, guard);
       blank.#lock = await DirectoryLock.listen(directory, options);
@@ -142,6 +148,10 @@ export class BlankDirectory implements WaitingDirectory {
     }
   }
 
+  /**
+   * Turns the blank directory into a member's data directory, with the initial contents given by
+   * `plan`.
+   */
   create(plan: DirectoryPlan): void {
     const { directory } = this.#options;
     const learnerMarkerPath = join(directory, LEARNER_FILE);
@@ -226,8 +236,8 @@ function readRecord(database: Database, options: BlankDirectoryOptions): Waiting
   const { clusterId, nodeId, ...record } = stored;
   if (clusterId === options.clusterId && nodeId === options.nodeId) return record;
   // The configured name or cluster id differs from the stored record. Normally that is allowed, and
-  // the record is ignored. It is an error once `quorate init` has reserved the node for a new
-  // cluster.
+  // the record is ignored. It is an error if the record holds a reservation: the node's promise to
+  // `quorate init` to be an initial member of a new cluster.
   if (record.reservations.length === 0) return null;
   throw new StorageError({
     code: "otherNode",

@@ -16,8 +16,8 @@ import { findSystemCause } from "../log/write-probe.ts";
 const UNFINISHED_DATABASE_PREFIX = `${DATABASE_FILE}${UNFINISHED_SUFFIX}`;
 
 /**
- * Names that do not make a directory count as non-empty. File systems create `lost+found` in a new
- * volume, and the manual tells operators to move old data there.
+ * Directory entries that are ignored when checking that a directory is empty. File systems create
+ * `lost+found` in a new volume, and the manual tells operators to move old data there.
  */
 const IGNORED_NAMES: readonly string[] = ["lost+found"];
 
@@ -34,8 +34,8 @@ export interface BootstrapOptions {
   readonly nodeId: NodeId;
   /**
    * The initial members, which must be the same on every node bootstrapped for this cluster. With
-   * no voters, the server waits to be added to an existing cluster, and learns the members from its
-   * leader (Diss. §4.2.1).
+   * no voters, the node waits to be added to an existing cluster, and learns the members from that
+   * cluster's leader (Raft dissertation §4.2.1).
    */
   readonly configuration: Configuration;
   /** Each member's address, as `host:port`. */

@@ -38,9 +38,11 @@ export type LockState =
 /**
  * A unix socket that tells other processes who has a data directory open. It replies to each
  * connection with one line of JSON.
- * The socket itself excludes nobody. That is done by SQLite's lock on the database file, which the
- * kernel releases when the process dies. Only the holder of SQLite's lock creates or removes the
- * socket, so a dead process's socket can be replaced without a race.
+ *
+ * The socket does not stop a second process from opening the directory. SQLite's lock on the
+ * database file does, and the kernel releases that lock when its holder dies. Only the holder of
+ * SQLite's lock creates or removes the socket, so a dead process's socket can be replaced without a
+ * race.
  */
 export class DirectoryLock {
   readonly #server: Server;

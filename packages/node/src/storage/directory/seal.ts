@@ -5,7 +5,7 @@ import type { RecoveredState, SnapshotPoint } from "../../raft/index.ts";
 import type { DirectoryListener } from "../contracts/directory-listener.ts";
 import type { PeerRows } from "./waiting-directory.ts";
 
-/** What a cluster demands of connections. Authentication implies TLS. */
+/** Whether a cluster requires TLS and authentication. Authentication implies TLS. */
 export interface SecurityFlags {
   readonly isTlsRequired: boolean;
   readonly isAuthEnabled: boolean;
@@ -21,19 +21,19 @@ export interface Seal {
   readonly plan: RecoveryPlan;
   readonly log: SurvivorLog;
   /**
-   * The name of the folder that keeps the old data: the id of the first recovery plan that sealed
-   * this node.
+   * The name of the folder that holds the old data. The folder is named after the id of the first
+   * recovery plan that sealed this node.
    */
   readonly folder: string;
   /**
-   * The old cluster's security flags. They are normally read from the store, but a sealed node runs
-   * without one and must still protect the old data.
+   * The old cluster's security flags. A node normally reads them from its key-value store. A sealed
+   * node does not load that store, but must still protect the old data.
    */
   readonly flags: SecurityFlags;
   /**
-   * The rows of the `peers` table that record that an upgrade is on hold until `quorate
-   * finish-upgrade`. They are copied into the new data directory. Absent from seals written by
-   * version 0.2.0.
+   * An upgrade can be on hold until the operator runs `quorate finish-upgrade`. The node records
+   * the hold as rows of its `peers` table. These are those rows, to be copied into the new data
+   * directory. Absent from seals written by version 0.2.0.
    */
   readonly hold?: PeerRows;
 }

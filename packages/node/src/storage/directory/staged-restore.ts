@@ -43,8 +43,8 @@ const FORMAT_VERSION_OFFSET = HEADER_BYTES + 4;
 const SYNC_EVERY_BYTES = 16 * 1024 * 1024;
 
 /**
- * The initial state of a restored cluster, as a snapshot file in the directory of a node without
- * data.
+ * Stores the snapshot from which a restored cluster will start. The snapshot stays in the staging
+ * folder until the node has created its `raft.db`.
  */
 export class StagedRestore implements RestoreStaging {
   readonly #guard: DirectoryGuard;

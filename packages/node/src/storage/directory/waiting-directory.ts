@@ -9,18 +9,24 @@ import type {
 } from "@quorate/wire";
 import type { PeerIdentity } from "../contracts/thread-messages.ts";
 
-/** Rows of the `peers` table, which stores the identity that each peer last presented. */
+/**
+ * Rows of the `peers` table. Each row holds a peer's node id, and the identity that the peer sent
+ * when it last connected.
+ */
 export type PeerRows = readonly (readonly [NodeId, PeerIdentity])[];
 
 /** What a node keeps across restarts while it has no data and waits to create or join a cluster. */
 export interface WaitingRecord {
   /** The unique id that the node's data directory will have. */
   readonly incarnation: Incarnation;
-  /** Six hexadecimal digits, which the node appends to its name if it joins an existing cluster. */
+  /**
+   * Six hexadecimal digits. If the node joins an existing cluster, it appends them to its name to
+   * form a new member id, such as `n1.3fa9c2`.
+   */
   readonly suffix: string;
   /**
-   * The node's promises to be an initial member of a proposed new cluster, newest first. There is
-   * at most one per proposal.
+   * Before a new cluster is bootstrapped, each initial member must promise to take part. These are
+   * this node's promises, newest first. There is at most one for each proposed cluster.
    */
   readonly reservations: readonly Reservation[];
 }
@@ -51,22 +57,29 @@ export interface RestoreStaging {
   ): Promise<void>;
 }
 
-/** The first contents of a member's data directory. */
+/** The initial contents of the data directory that a node creates when it becomes a member. */
 export interface DirectoryPlan {
   readonly nodeId: NodeId;
   readonly incarnation: Incarnation;
   readonly configuration: Configuration;
   /** The node replaces a learner, and must not request promotion to voter. */
   readonly staysLearner: boolean;
-  /** For a recovery: the rows of the `peers` table to carry over from the old cluster's directory. */
+  /**
+   * Set when the cluster is recovered from a loss of quorum: the rows of the `peers` table to copy
+   * from the node's old data directory.
+   */
   readonly peers?: PeerRows;
-  /** For a restore: the staged state, and the addresses of the new cluster's initial members. */
+  /**
+   * Set when the cluster is restored from a backup: the uploaded state, and the addresses of the
+   * new cluster's initial members.
+   */
   readonly restored?: InitialState & { readonly addresses: readonly MemberAddress[] };
 }
 
 /**
- * The locked directory of a node that has no data yet. Each write is durable when the method
- * returns, and throws if it fails.
+ * The data directory of a node that has no data yet, and waits to create or join a cluster. The
+ * directory is locked against other processes. Each write is durable when the method returns, and
+ * throws if it fails.
  */
 export interface WaitingDirectory {
   /** Null at the first start. */

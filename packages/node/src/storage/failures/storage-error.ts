@@ -34,7 +34,7 @@ export interface StorageErrorFields {
   readonly verb: string;
   /** What the operator can do. */
   readonly remedy: string;
-  /** For `otherNode`: the node whose data it is. */
+  /** For the code `otherNode`: the id of the node to which the data directory belongs. */
   readonly owner?: string | undefined;
 }
 
@@ -57,7 +57,10 @@ export class StorageError extends QuorateError {
   }
 }
 
-/** An error as the storage thread sends it: `postMessage` would drop its class and fields. */
+/**
+ * A {@link StorageError} as a plain object, for sending from the storage thread. Passing the error
+ * itself to `postMessage` would lose its class and fields.
+ */
 export interface StorageErrorRecord extends StorageErrorFields {
   readonly cause: string | null;
 }
@@ -91,7 +94,10 @@ export function isLocked(error: unknown): boolean {
   return /^SQLITE_(?:BUSY|LOCKED)/u.test(errorCode(error) ?? "");
 }
 
-/** Whether `error` means that the disk is full or the quota is exhausted. */
+/**
+ * Whether `error` means that the disk is full or the quota is exhausted. `shortageOf` tells which
+ * resource ran out, and `isOfRoom` is true if that resource is disk space or quota.
+ */
 export function isOutOfSpace(error: unknown): boolean {
   return shortageOf(errorCode(error))?.isOfRoom === true;
 }

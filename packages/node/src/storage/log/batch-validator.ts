@@ -4,16 +4,21 @@ import { assert } from "../../raft/index.ts";
 import type { HardState, PersistBatch, RecoveredState } from "../../raft/index.ts";
 
 interface LogBounds {
+  /** The index just before the log's first entry. Entries up to this index have been compacted. */
   readonly beforeFirstIndex: LogIndex;
+  /** The last index that the snapshot covers. */
   readonly lastIncludedIndex: LogIndex;
   readonly lastIndex: LogIndex;
 }
 
 /**
- * Validates each batch before any of it is stored. The log has no gaps, and its terms never
- * decrease (§5.3). No committed entry is replaced (§5.4). currentTerm never decreases, and a vote
- * does not change within a term (§5.2). No entry's term exceeds currentTerm, and commitIndex is
- * never beyond the end of the log.
+ * Validates each batch of entries, hard state and snapshot that Raft asks to persist, before any of
+ * it is stored. The rules are:
+ * - The log has no gaps, and its terms never decrease (§5.3).
+ * - No committed entry is replaced (§5.4).
+ * - currentTerm never decreases, and a vote does not change within a term (§5.2).
+ * - No entry's term exceeds currentTerm.
+ * - commitIndex is never beyond the end of the log.
  */
 export class BatchValidator {
   #hardState: HardState;
@@ -57,8 +62,9 @@ export class BatchValidator {
   }
 
   /**
-   * Validates the new snapshot that the batch switches to, if there is one. Returns the log's
-   * bounds after that switch, but before the batch's entries are appended.
+   * A batch may replace the current snapshot with a newer one, and compact the log. Validates that
+   * change, if there is one. Returns the log's bounds after the change, but before the batch's
+   * entries are appended.
    */
   #checkSnapshotSwitch(batch: PersistBatch): LogBounds {
     const beforeFirstIndex = this.#beforeFirstIndex;

@@ -22,9 +22,9 @@ export class DatabaseFiles {
   readonly #prefixBuffer = new Uint8Array(CHECKSUMMED_PREFIX_BYTES);
   #databaseFingerprint: string;
   /**
-   * The write-ahead log's frame count and checksum at the last check. SQLite never changes
-   * committed frames before a checkpoint, so a different checksum means that the file was
-   * overwritten.
+   * The number of frames (page records) in SQLite's write-ahead log at the last check, and their
+   * checksum. SQLite never changes committed frames before a checkpoint, so a different checksum
+   * means that the file was overwritten.
    */
   #walAtLastCheck: { readonly frames: number; readonly checksum: string | null } | null = null;
 
@@ -39,7 +39,10 @@ export class DatabaseFiles {
     return fs.fstatSync(this.#descriptor).size;
   }
 
-  /** Call after each checkpoint, even a failed one. Nothing else writes to the database file. */
+  /**
+   * Records the database file's new size and checksum. Call after each SQLite checkpoint, even a
+   * failed one. SQLite writes to the database file only during checkpoints.
+   */
   onCheckpoint(): void {
     this.#databaseFingerprint = this.#fingerprintDatabase();
     this.#walAtLastCheck = null;
@@ -57,8 +60,8 @@ export class DatabaseFiles {
   }
 
   /**
-   * Returns a message if the database or its write-ahead log was overwritten in place, as by `cp`.
-   * Otherwise returns null.
+   * Returns a message if the database or its write-ahead log was overwritten in place, for example
+   * by `cp`. Otherwise returns null.
    * @param frames The number of frames in the write-ahead log, or 0 if all of them are
    * checkpointed.
    */

@@ -28,10 +28,12 @@ interface SnapshotRow extends Checksummed {
 }
 
 /**
- * The row of the table `log_bounds`.
- * - `beforeFirstIndex` and `beforeFirstTerm` identify the entry just before the first stored one.
- * - The vote floor is set only if damage has truncated the log, and records where the log used to
- * end. The node votes only for candidates whose logs reach that point.
+ * The row of the table `log_bounds`. `beforeFirstIndex` and `beforeFirstTerm` identify the entry
+ * just before the first stored one.
+ *
+ * If a damaged log was truncated, the node may have lost entries that it had acknowledged.
+ * `voteFloorIndex` and `voteFloorTerm` then record where the log used to end, and are otherwise
+ * null. That position is the vote floor: the node votes only for candidates whose logs reach it.
  */
 interface LogBoundsRow extends Checksummed {
   readonly beforeFirstIndex: number;
@@ -92,7 +94,9 @@ export class DatabaseLoader {
   }
 
   /**
-   * Reads which cluster and node the data belongs to.
+   * Reads which cluster and node the data belongs to. `incarnation` distinguishes this data
+   * directory from others created for the same node. `bootNumber` counts how often the directory
+   * was opened.
    *
    * @throws StorageError `otherCluster`, `otherNode` or `damaged`.
    */

@@ -55,6 +55,7 @@ type SqlParameters = (string | number | Uint8Array | null)[];
  */
 export class LogDatabase {
   readonly #path: string;
+  /** Detects that the data directory's path now leads to a different directory. */
   readonly #guard: DirectoryGuard;
   readonly #database: Database;
   readonly #wal: WalFile;
@@ -92,8 +93,8 @@ export class LogDatabase {
   }
 
   /**
-   * Durably increments the boot number, which counts the node's starts, and returns the updated
-   * identity. Call it once.
+   * Call this once, before the first write. It durably increments the boot number, which counts the
+   * node's starts, and returns the directory's metadata with the new number.
    */
   prepareForWrites(sizeMaxBytes: number | null): DirectoryIdentity {
     // Opening the database may have migrated it from an older format. No write may begin before
@@ -148,7 +149,8 @@ export class LogDatabase {
    * Makes `writes` durable, in order, in one transaction. Returns false if the disk is full:
    * nothing was written, and the call can be retried.
    *
-   * @throws StorageError after which nothing may be written, synced or acknowledged.
+   * @throws StorageError for any other failure. After that, nothing may be written, synced or
+   * acknowledged.
    */
   commit(writes: readonly StorageWrite[]): boolean {
     if (!this.#finishRollback()) return false;
@@ -245,7 +247,10 @@ export class LogDatabase {
     }
   }
 
-  /** Any failure is fatal, even a full disk: the kernel may have dropped the dirty pages. */
+  /**
+   * Syncs the write-ahead log. Any failure is fatal, even a full disk, because the kernel may have
+   * dropped the dirty pages.
+   */
   #sync(operation: string): void {
     try {
       this.#wal.sync();
@@ -259,10 +264,10 @@ export class LogDatabase {
   }
 
   /**
-   * Returns normally if `error` means that a file of `sizeBytes` had no space to grow. Some SQLite
-   * errors hide the underlying system error. In that case, a test write to a temporary file
-   * reproduces the system error.
-   * @throws StorageError with the system's error for any other cause.
+   * Returns normally if `error` was caused by a lack of disk space. Some SQLite errors hide the
+   * underlying system error. To reveal it, this method makes a test write to a temporary file.
+   * `sizeBytes` is the size of the file whose write failed.
+   * @throws StorageError for any other cause.
    */
   #throwUnlessOutOfSpace(operation: string, error: unknown, sizeBytes: number): void {
     const hidesCause = AMBIGUOUS_SQLITE_ERRORS.includes(errorCode(error) ?? "");
@@ -275,7 +280,8 @@ export class LogDatabase {
   }
 
   /**
-   * Rolls back a transaction that ran out of space, and erases its frames.
+   * Rolls back a transaction that ran out of space, and erases what it wrote to the write-ahead
+   * log.
    *
    * @throws StorageError if `error`, or a failure of the rollback, has a cause other than a lack of
    * space.
@@ -286,7 +292,10 @@ export class LogDatabase {
     this.#finishRollback();
   }
 
-  /** Returns false while the rollback itself lacks space, as it can on a copy-on-write file system. */
+  /**
+   * Completes a pending rollback, if any. Returns false if there is no disk space even for the
+   * rollback, which can happen on a copy-on-write file system.
+   */
   #finishRollback(): boolean {
     if (!this.#hasStaleFrames) return true;
     try {

@@ -31,6 +31,7 @@ interface LogRow {
 export interface LogContext {
   readonly hardState: HardState;
   readonly snapshot: SnapshotPoint;
+  /** The index and term of the last compacted entry, which comes just before the log's first entry. */
   readonly beforeFirst: EntryId;
 }
 
@@ -46,18 +47,20 @@ export interface LogReadResult {
   /** A description of the damage, or null if the log is intact. */
   readonly damage: string | null;
   /**
-   * An upper bound on where the log ended before the damage. A log that ends at this index and term
-   * is at least as up to date (Raft §5.4.1) as the undamaged log was. Null if no entry was lost, or
-   * if the snapshot covers all lost entries.
+   * The highest index and term that the log's last entry can have had before the damage. A log that
+   * reaches this index and term is at least as up to date (Raft §5.4.1) as the undamaged log was.
+   * Null if no entry was lost, or if the snapshot covers all lost entries.
    */
   readonly originalEndUpperBound: EntryId | null;
 }
 
 /**
- * Reads the Raft log from SQLite, and stops before the first corrupted entry. The database's pages
- * must already have been verified. `onEntries` receives the entries in order, in chunks in the
- * format of `encodeEntries`. Damage can move the log's start forward, so the caller must discard
- * any received entries up to the result's `beforeFirst`. `path` is used in error messages.
+ * Reads the Raft log from SQLite, and stops before the first damaged entry. The database's pages
+ * must already have been verified. `path` is used in error messages.
+ *
+ * `onEntries` receives the entries in order, in chunks in the format of `encodeEntries`. If the
+ * snapshot covers a damaged entry, reading resumes after the snapshot, and the log now starts
+ * there. So the caller must discard any received entries up to the result's `beforeFirst`.
  */
 export class LogReader {
   readonly #database: Database;
@@ -155,9 +158,10 @@ export class LogReader {
   }
 
   /**
-   * Verifies the checksum of the table's last row. This matters when the log appears empty, because
-   * no row has been verified then. The rows look like compacted entries that await deletion, but
-   * the last row could be a live entry whose index was corrupted.
+   * Verifies the checksum of the table's last row. Compacted entries stay in the table for a while,
+   * and the reader skips them by their low indexes. If the reader skipped every row, the log
+   * appears empty and no checksum was verified. But the last row could be an uncompacted entry
+   * whose index was corrupted.
    */
   #requireIntactLastRow(): void {
     const row = this.#lastRow();
@@ -166,10 +170,10 @@ export class LogReader {
   }
 
   /**
-   * Detects a last entry whose index was corrupted to a low value, so that it looks like a
-   * compacted row. The checksum covers the index. So recompute each compacted row's checksum with
-   * the index that follows the log's end: a match reveals the entry. There are few rows to try,
-   * because compacted rows are soon deleted.
+   * Throws if the log's last entry was skipped as compacted, because its index was corrupted to a
+   * low value. The true index of such an entry is one past the last entry read, and the checksum
+   * includes the index. So test each skipped row's checksum with that index. There are few rows to
+   * test, because compacted rows are soon deleted.
    */
   #requireNoMisplacedLastEntry(): void {
     const index = this.#lastIntactEntry.index + 1;

@@ -25,12 +25,12 @@ import { findSystemCause } from "./write-probe.ts";
 const DAMAGED_SUFFIX = ".damaged";
 
 /**
- * SQLite's page cache can be small, because the log is only appended to, and is read just once, at
- * startup.
+ * SQLite's page cache can be small, because the Raft log is only appended to, and is read just
+ * once, at startup.
  */
 const PAGE_CACHE_KIBIBYTES = 4096;
 
-/** Opens the write-ahead log at `path`. */
+/** Opens SQLite's write-ahead log (WAL) at `path`. */
 export type OpenWal = (path: string) => WalFile;
 
 interface RepairReport {
@@ -47,9 +47,10 @@ interface OpenedDatabase {
  * and prepares the database for writes. All data that was read is synced before this function
  * returns. After a crash, that data may exist only in the operating system's cache, and the node is
  * about to rely on it.
+ *
  * A damaged Raft log is permanently cut off where the damage begins. If the disk is full,
- * unfinished snapshots are deleted to free space. In both cases, reading starts over.
- * `listener.onAgain` announces this, and the listener must discard the entries that it has received
+ * unfinished snapshots are deleted to free space. In both cases, the Raft log is read again from
+ * its first entry. Before that, `listener.onAgain` is called, and must discard the entries received
  * so far.
  * @throws StorageError `locked`, `newerFormat`, `otherCluster`, `otherNode`, `damaged`, `full` or
  * `io`.
@@ -149,7 +150,10 @@ class OpenConnection {
     this.connection = connection;
   }
 
-  /** Checkpoints the frames that SQLite recovered, and deletes the write-ahead log. */
+  /**
+   * Closes the connection. SQLite then copies the contents of the write-ahead log into the
+   * database, and deletes the write-ahead log.
+   */
   close(): void {
     this.wal?.close();
     this.connection.close();
@@ -193,16 +197,17 @@ function connectAndLoad(
 }
 
 /**
- * Durably copies the frames (page records) of the write-ahead log into the database, and refills
- * that log with zeros.
- * A crash can leave stale frames beyond the end of the log. SQLite tells current frames from old
- * ones by their salts: numbers that each frame copies from the log's header. Without this reset,
- * new frames would get the same salts as the stale ones. After another crash, `findDamage` would
- * then mistake the stale frames for a lost commit. An ordinary checkpoint is not enough, because it
- * changes the salts only if there were frames to copy.
+ * Durably copies the frames (page records) of the WAL into the database, then empties the WAL and
+ * fills it with zeros.
+ *
+ * A crash can leave stale frames in the WAL file, after the last valid frame. SQLite tells current
+ * frames from old ones by their salts: numbers that each frame copies from the WAL's header.
+ * Without this reset, new frames would get the same salts as the stale ones. After another crash,
+ * `findDamage` would then mistake the stale frames for a lost commit. An ordinary checkpoint is not
+ * enough, because it changes the salts only if there were frames to copy.
  */
 function resetWal(connection: Database, wal: WalFile): void {
-  // The recovered frames may be only in the page cache.
+  // The frames that SQLite recovered may exist only in the operating system's cache.
   wal.sync();
   connection.pragma("wal_checkpoint(TRUNCATE)");
   assert(wal.sizeBytes() === 0, "the write-ahead log was not truncated");
@@ -246,10 +251,10 @@ function damagedWalPath(path: string): string {
 }
 
 /**
- * Opens the write-ahead log that `connection` has recovered, and verifies that no commit was lost.
- * Call this before any other check that can fail the start. A failed start closes the connection,
- * and SQLite then deletes the write-ahead log, along with any evidence of damage. To keep that
- * evidence, this function renames a damaged log before it throws.
+ * Opens the WAL that `connection` has recovered, and verifies that no commit was lost. Call this
+ * before any other check that can abort the node's startup. An aborted startup closes the
+ * connection, and SQLite then deletes the WAL, along with any evidence of damage. To keep that
+ * evidence, this function renames a damaged WAL before it throws.
  */
 function openVerifiedWal(connection: Database, path: string, openWal: OpenWal): WalFile {
   const walPath = `${path}-wal`;

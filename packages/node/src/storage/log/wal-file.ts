@@ -29,7 +29,10 @@ const SECTOR_BYTES = 512;
  */
 const PREFILL_STEP_BYTES = 256 * 1024;
 
-/** The last bit is set if checksums use big-endian words (sqlite.org/fileformat2.html §4.1). */
+/**
+ * The header starts with one of these two magic numbers, which gives the byte order used to compute
+ * checksums (sqlite.org/fileformat2.html §4.1).
+ */
 const MAGIC_LITTLE_ENDIAN = 0x377f0682;
 const MAGIC_BIG_ENDIAN = 0x377f0683;
 
@@ -44,7 +47,10 @@ const MAGIC_BIG_ENDIAN = 0x377f0683;
 export class WalFile {
   readonly #prefillBytes: number;
   readonly #descriptor: number;
-  /** Kept open too, so that the directory can be synced when no file descriptor is free. */
+  /**
+   * The descriptor of the file's directory. It stays open so that the directory can be synced even
+   * when the process has run out of file descriptors.
+   */
   readonly #folderDescriptor: number;
 
   constructor(path: string, prefillBytes: number = WAL_PREFILL_BYTES) {

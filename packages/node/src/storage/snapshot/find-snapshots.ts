@@ -15,10 +15,13 @@ export type SnapshotPosition = Pick<SnapshotPoint, "lastIncludedIndex" | "lastIn
 
 /**
  * Opens and verifies the snapshot file for `point`. Returns null if `point` has index 0, which
- * means that there is no snapshot. It modifies nothing, so it can run before the rest of the
- * directory is verified. `onContent` receives the content as it is read, and returns false to stop.
- * That content is not verified until the promise resolves.
- * @throws StorageError `damaged` if the file is missing or corrupted, or `io`.
+ * means that there is no snapshot. This function modifies nothing, so it can run before the rest of
+ * the data directory is verified.
+ *
+ * `onContent` receives the content as it is read, and returns false to stop. That content is not
+ * verified until the promise resolves.
+ * @throws StorageError `damaged` if the file is missing or corrupted, or `io` if a file operation
+ * fails.
  */
 export async function openSnapshot(
   folder: string,
@@ -108,7 +111,10 @@ async function openAndVerify(
   return { ...header, handle, readerCount: 0, isReplaced: false, mtimeMs, lossReason: null };
 }
 
-/** Returns null if the file has nothing to resume. */
+/**
+ * Opens a partly received snapshot so that its transfer can resume. Returns null if the file is
+ * missing, invalid, or no newer than `point`.
+ */
 async function openPartialFile(path: string, point: SnapshotPoint): Promise<PartialFile | null> {
   const handle = await openExisting(path);
   if (handle === null) return null;

@@ -17,8 +17,8 @@ export const DIRECT_BLOCK_BYTES: number = 512 * 1024;
 const ALIGNMENT_BYTES = 64 * 1024;
 
 /**
- * Older versions of Node.js ignore the alignment. The direct write then fails, and we fall back to
- * the page cache.
+ * Allocates a buffer at an aligned memory address. Older versions of Node.js ignore `alignment`.
+ * The direct write then fails, and the appender falls back to the page cache.
  */
 const allocateAligned: (bytes: number, alignment: number) => Uint8Array =
   Buffer.allocUnsafeSlow.bind(Buffer);

@@ -16,16 +16,20 @@ import { shrinkDeletedFile } from "./shrink-file.ts";
 const SHORTAGE_RETRY_MS = 500;
 
 /**
- * File operations and error handling for a snapshot folder. An operation that runs out of a
- * resource waits and retries, except that a write fails at once on a full disk, and a failed sync
- * is never retried. The first failure stops the storage, and is reported to `onFailure`. For the
- * failures that only discard an unfinished file, see {@link run}.
+ * File operations and error handling for a snapshot folder.
+ *
+ * An operation that runs out of disk space, file descriptors or memory waits and retries. There are
+ * two exceptions: a write fails at once on a full disk, and a failed sync is never retried.
+ *
+ * A failure is normally fatal: it stops the snapshot storage, and is reported to `onFailure`. Some
+ * failures of an unfinished file are not fatal; see {@link run}.
  */
 export class SnapshotDisk {
   readonly folder: string;
   readonly #onFailure: (error: Error) => void;
   readonly #guard: DirectoryGuard;
   readonly #stopController: AbortController = new AbortController();
+  /** Aborted to end the gradual truncation of deleted files; see {@link closeRemovedFile}. */
   #shrinkController: AbortController = new AbortController();
   /** The open files, and the bytes of content in each. */
   readonly #bytesByOpenFile: Map<FileHandle, number> = new Map();

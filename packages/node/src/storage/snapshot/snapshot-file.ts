@@ -116,7 +116,8 @@ export async function verifyContent(
     reading.catch(() => undefined);
     return reading;
   };
-  // Read ahead while the previous chunk is processed: a large snapshot is read at every start.
+  // Read the next chunks while the current one is processed. Speed matters, because a node verifies
+  // its whole snapshot at every startup.
   const readAheadSlots = Array.from(
     { length: Math.min(READ_AHEAD_CHUNKS, chunkCount) },
     (_, chunkIndex) => {

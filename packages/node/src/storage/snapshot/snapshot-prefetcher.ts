@@ -5,16 +5,19 @@ import type { SnapshotPosition } from "./find-snapshots.ts";
 import type { DirectoryListener } from "../contracts/directory-listener.ts";
 import type { StoredSnapshot } from "./snapshot-store.ts";
 
+/** A snapshot file that is being opened and read. */
 interface PendingOpen {
   readonly position: SnapshotPosition;
   readonly snapshot: Promise<StoredSnapshot | null>;
+  /** False once the read has been cancelled. */
   isWanted: boolean;
 }
 
 /**
- * Starts reading the newest snapshot file while the database, which records the current snapshot,
- * is still being opened. After a crash, the database may name an older snapshot. Reading then
- * starts over with that snapshot's file.
+ * Speeds up a node's start by reading the newest snapshot file while the database is still being
+ * opened. This is a guess, because only the database records which snapshot is current. After a
+ * crash, an older snapshot may be the current one. The prefetcher then calls `onSnapshotAgain`, so
+ * that the listener discards what it has received, and reads the older file.
  */
 export class SnapshotPrefetcher {
   readonly #folder: string;

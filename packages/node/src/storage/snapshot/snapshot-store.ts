@@ -30,7 +30,10 @@ import {
   type PartialFile,
 } from "./snapshot-writers.ts";
 
-/** A complete, durable file. It stays open until it has been replaced and has no readers. */
+/**
+ * A complete, durable snapshot file. The file stays open until it has been replaced or given up as
+ * lost, and its last reader has closed.
+ */
 export interface StoredSnapshot extends SnapshotHeader {
   readonly handle: FileHandle;
   readerCount: number;
@@ -38,9 +41,9 @@ export interface StoredSnapshot extends SnapshotHeader {
   /** The file's modification time when it was last known to be intact. */
   mtimeMs: number;
   /**
-   * Null while the file is intact. Otherwise, the reason why a restarted node could not load it,
-   * for example that it was deleted or overwritten. The reason stays set even if the file
-   * reappears, because only a newly written file is known to be durable.
+   * Null while the file is intact. A file is "lost" if a restarted node could not load it, for
+   * example because it was deleted or overwritten. This field then says why. The reason stays set
+   * even if the file reappears, because only a newly written file is known to be durable.
    */
   lossReason: string | null;
 }
@@ -166,12 +169,18 @@ export class FileSnapshotStore implements SnapshotStore {
     return new FileSnapshotReader(this.#disk, stored, () => this.#closeIfUnused(stored));
   }
 
-  /** Whether a complete, durable file for `point` is ready to be switched to. */
+  /**
+   * Whether the given snapshot has a complete, durable file that is waiting to become the current
+   * one.
+   */
   holds({ lastIncludedIndex, lastIncludedTerm }: SnapshotPoint): boolean {
     return this.#finishedFiles.has(snapshotFileName(lastIncludedIndex, lastIncludedTerm));
   }
 
-  /** Called once the database has durably switched to `point`. Deletes the older files. */
+  /**
+   * Called once the database has durably recorded the given snapshot as current. Deletes the older
+   * files.
+   */
   switched({ lastIncludedIndex, lastIncludedTerm }: SnapshotPoint): void {
     const fileName = snapshotFileName(lastIncludedIndex, lastIncludedTerm);
     const next = this.#finishedFiles.get(fileName);
@@ -215,7 +224,10 @@ export class FileSnapshotStore implements SnapshotStore {
     return false;
   }
 
-  /** Unique for each file, so that a deletion or rename never affects another one. */
+  /**
+   * Returns a new path for a `.part` file. The path has a random suffix, so that deleting or
+   * renaming the file cannot affect another file for the same snapshot.
+   */
   #partialFilePath(lastIncludedIndex: LogIndex, lastIncludedTerm: Term): string {
     const fileName = snapshotFileName(lastIncludedIndex, lastIncludedTerm);
     return this.#disk.path(`${fileName}.${randomBytes(8).toString("hex")}.part`);

@@ -47,6 +47,7 @@ interface WriterOptions {
   readonly onDiscarded: OnDiscarded;
 }
 
+/** Writes a snapshot of this node's own state to a file. */
 export class FileSnapshotWriter implements SnapshotWriter {
   readonly #disk: SnapshotDisk;
   readonly #path: string;
@@ -146,6 +147,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
   }
 }
 
+/** Writes a snapshot that arrives from the leader to a file. */
 export class FileSnapshotReceiver implements SnapshotReceiver {
   readonly #disk: SnapshotDisk;
   readonly #partialFile: PartialFile;
@@ -273,5 +275,5 @@ function readBackAndVerify(
 }
 
 export function noop(): void {
-  // no follow-up is needed
+  // Intentionally empty.
 }

@@ -15,7 +15,10 @@ import type {
   StorageWrite,
 } from "../contracts/thread-messages.ts";
 
-/** A write-ahead log of this size is checkpointed as soon as the thread is idle. */
+/**
+ * Once SQLite's write-ahead log reaches this size, it is checkpointed as soon as the storage thread
+ * is idle.
+ */
 const CHECKPOINT_IDLE_BYTES = 1024 * 1024;
 /**
  * Under load, SQLite's write-ahead log is checkpointed at a random size in this range, so that it
@@ -80,7 +83,10 @@ export class StorageLoop {
   #hadRequest = false;
   #isDiskFull = false;
   #retryTimer: Timer | null = null;
-  /** Whether a `shrink` request is in progress: the database file is then shrunk even under load. */
+  /**
+   * True while a `shrink` request is in progress. The database file is normally shrunk only when
+   * the thread is idle, but the request allows shrinking under load too.
+   */
   #isShrinking = false;
   #fileCheckTimer: Timer | null = null;
   /** Set once one of the database's files is found deleted, replaced or overwritten. */
@@ -95,9 +101,11 @@ export class StorageLoop {
   }
 
   /**
-   * Opens the database and reports its contents. The report `entriesAgain` means that reading
-   * starts over from the first entry. If the database cannot be opened, reports why, and the caller
-   * must then send no requests.
+   * Opens the database and sends its contents to the host. After repairing a damaged log or freeing
+   * disk space, reading restarts from the first entry. The host then gets an `entriesAgain` report,
+   * and must discard the entries received so far.
+   *
+   * If the database cannot be opened, the host gets a `refused` report, and must send no requests.
    */
   open(): void {
     const host = this.#host;
@@ -137,7 +145,10 @@ export class StorageLoop {
     }
   }
 
-  /** Takes all queued requests. Group commit: writes that arrive during one sync share the next. */
+  /**
+   * Takes all queued requests, so that their writes can be committed with a single disk sync (group
+   * commit).
+   */
   #drainRequestQueue(
     firstRequest: StorageRequest,
     database: LogDatabase,

@@ -1,7 +1,8 @@
 /*
- * The channel from the main thread to the storage thread. Most batches contain only entries, and go
- * through shared memory, because posting a message costs more than writing a small batch. All other
- * requests are messages. The storage thread receives both kinds in the order they were sent.
+ * The channel that carries requests from the main thread to the storage thread. Most requests ask
+ * to persist a batch that contains only log entries. These go through shared memory, because
+ * `postMessage` costs more than writing a small batch. All other requests are sent with
+ * `postMessage`. The storage thread receives both kinds in the order they were sent.
  */
 import type { MessagePort, Worker } from "node:worker_threads";
 import { receiveMessageOnPort } from "node:worker_threads";
@@ -13,8 +14,8 @@ import type { PersistBatch } from "../../raft/index.ts";
 import type { StorageRequest } from "../contracts/thread-messages.ts";
 
 /**
- * The size of the shared buffer for entries. Only the part that batches have used is resident in
- * memory. A larger batch is sent as a message.
+ * The size of the shared buffer for encoded log entries ("records"). A batch that does not fit is
+ * sent as a message. The buffer's pages take up physical memory only once they have been used.
  */
 const RECORDS_MAX_BYTES = 16 * 1024 * 1024;
 

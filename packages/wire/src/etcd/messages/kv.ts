@@ -1,4 +1,7 @@
-/* The KV service. */
+/*
+ * The protobuf messages of etcd's KV service. Each field is declared as `[field number, type]`. The
+ * optional third argument of `messageOf` lists the fields of a `oneof`.
+ */
 import { type Decoded, type Message, messageOf } from "../message.ts";
 import { KeyValue, ResponseHeader } from "./shared.ts";
 

@@ -14,17 +14,23 @@ export const SMALL_BODY_BYTES: number = 8 * 1024;
 const BODY_HEAD_BYTES = 32;
 
 /**
- * A client that uploads in Fragments sends Pings and Pongs between them. At least this many bytes
- * of data separate one Ping from the next, and likewise for Pongs.
+ * A client sends a large frame as several Fragments, and may send keepalive messages (Ping and
+ * Pong) between them. The client sends at most one Ping and one Pong per this many bytes of data.
  */
 const DATA_PER_PING_MIN_BYTES = 1024;
 const PING_MAX_BYTES = 24;
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
-/** Decides which frames of a client are read, before they are buffered or decoded. */
+/**
+ * Admission control for one client connection. Decides whether each incoming frame is read now,
+ * read later or discarded, before the frame is buffered or decoded.
+ */
 export interface FrameAdmission {
-  /** Asked before each body is decoded. After false, reading stops until `Connection.resumeFrames`. */
+  /**
+   * Called before each body is decoded. If it returns false, reading stops until
+   * `Connection.resumeFrames` is called.
+   */
   isReady(): boolean;
   /**
    * Called before reading a body larger than {@link SMALL_BODY_BYTES}. If it returns `wait`,
@@ -100,7 +106,7 @@ export class AdmissionReader {
     this.#read();
   }
 
-  /** Takes the data of a Fragment. */
+  /** Passes the data of a Fragment to the nested reader. `isFirst` marks the start of a new frame. */
   pushFragment(isFirst: boolean, data: Uint8Array): void {
     if (this.#fragmentReader === null) return;
     if (isFirst) this.#fragmentReader.#reset();

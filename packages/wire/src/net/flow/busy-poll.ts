@@ -5,8 +5,8 @@ export interface PolledLoop {
 }
 
 /**
- * How long to poll for a reply. Without polling, both processes would sleep and have to be woken
- * up. On a virtual machine, that costs about this much time.
+ * How long to poll for a reply. Without polling, the processes at both ends of the connection would
+ * sleep and have to be woken up. On a virtual machine, those wake-ups take about this long.
  */
 const POLL_DURATION_MS = 0.1;
 /**
@@ -48,7 +48,7 @@ export class BusyPoll {
     this.#loop = loop;
   }
 
-  /** Call after sending a frame, to poll for the other side's next one. */
+  /** Call after sending a frame, to poll for the next frame from the other side. */
   startPolling(): void {
     if (this.#pollsToSkip > 0) {
       this.#pollsToSkip -= 1;

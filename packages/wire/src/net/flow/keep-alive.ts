@@ -102,7 +102,10 @@ export class KeepAlive {
     else this.roundTripMs = sampleMs;
   }
 
-  /** Pings at once after a partition has healed, because the outstanding Ping may have been lost. */
+  /**
+   * Sends a Ping now, even if one is outstanding. Call it after a network partition has healed,
+   * because the outstanding Ping may have been lost.
+   */
   pingNow(): void {
     this.#isRemeasuring = false;
     this.#pingSentAt = null;

@@ -16,8 +16,8 @@ const COPY_BLOCK_BYTES: number = 8 * 1024;
 const SMALL_FRAME_LIMIT_BYTES = 1024;
 
 /**
- * Taken frames leave empty slots at the front of the array. These are removed once there are this
- * many.
+ * `take` leaves an empty slot at the front of `#frames` for each frame that it dequeues. Once this
+ * many slots are empty, they are removed.
  */
 const CONSUMED_SLOTS_MAX = 1024;
 
@@ -30,9 +30,10 @@ export class OutgoingFrames {
   #headIndex = 0;
   #sizeBytes = 0;
   /**
-   * The tail of the queue is bytes [#tailStart, #tailEnd) of this buffer. A frame that directly
-   * follows in the same buffer just extends that range
-   * (docs/internals/decisions/0020-an-optimization-must-gain-5-percent.md).
+   * The most recently added bytes are not in `#frames` yet. They are bytes [#tailStart, #tailEnd)
+   * of this buffer. If the next frame starts at `#tailEnd` in the same buffer, `add` just extends
+   * the range, which saves creating a view per frame. For why this optimization is kept, see
+   * docs/internals/decisions/0020-an-optimization-must-gain-5-percent.md.
    */
   #tailBuffer: Uint8Array = NO_BYTES;
   #tailStart = 0;
@@ -56,8 +57,8 @@ export class OutgoingFrames {
   }
 
   /**
-   * Like {@link add}, for bytes that may stay queued for long. Small frames are copied, so that
-   * they retain only about their own size in memory.
+   * Like {@link add}, for bytes that may stay queued for a long time. Small frames are copied, so
+   * that they do not keep the encoder's much larger buffer alive.
    */
   addLongLived(bytes: Uint8Array, start = 0, end: number = bytes.length): void {
     if (end - start >= UNSHARED_FRAME_MIN_BYTES) return this.add(bytes, start, end);

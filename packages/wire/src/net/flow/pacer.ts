@@ -9,7 +9,7 @@ import { SendWindow } from "./send-window.ts";
 
 const FRAGMENT_MAX_BYTES: number = 1024 * 1024;
 
-/** What a {@link Pacer} sends on. */
+/** The connection to which a {@link Pacer} writes. */
 export interface PacedConnection {
   readonly write: PartSink;
   /** Sends a Ping, and reports it by calling {@link Pacer.onPingSent}. */
@@ -17,9 +17,10 @@ export interface PacedConnection {
 }
 
 /**
- * Paces a connection's outgoing frames. Frames that do not fit into the {@link SendWindow} wait in
- * a FIFO backlog, and large frames are sent in fragments. The backlog is kept here and not in the
- * socket, so urgent frames can overtake it.
+ * Limits a connection's bytes in flight, so that bulk data does not delay heartbeats. The pacer
+ * sends Pings between the data, and each Pong acknowledges the bytes before its Ping. Frames that
+ * do not fit into the {@link SendWindow} wait in a FIFO backlog, and large frames are sent in
+ * fragments. The backlog is kept here and not in the socket, so urgent frames can overtake it.
  */
 export class Pacer {
   readonly #connection: PacedConnection;

@@ -1,7 +1,8 @@
 import type { NetworkStack } from "../network-stack.ts";
 
 /**
- * The window size at the start, and after an idle period. It is small enough that a leader on a 4
+ * The send window limits how many unacknowledged bytes a connection may have in flight. This is its
+ * size on a new connection, and after an idle period. The size is small enough that a leader on a 4
  * Mbit/s link can send this much to each of six followers within an election timeout.
  */
 const INITIAL_WINDOW_BYTES: number = 16 * 1024;
@@ -24,7 +25,10 @@ const QUEUE_ALLOWANCE_BYTES: number = 4 * 1024;
  */
 const THROUGHPUT_DECAY_MS = 100;
 
-/** After this long, a network queue that this process caused is assumed to have drained. */
+/**
+ * Packets that this process has piled up in the network's queues are assumed to be gone after this
+ * long.
+ */
 const QUEUE_DRAIN_MS = 500;
 
 /** The number of bytes sent between two checks for an idle period. Each check reads the clock. */
@@ -51,8 +55,9 @@ interface PendingPing {
 }
 
 /**
- * When each process last caused queueing delay on any connection. The key is the process's network
- * stack. All connections of a process share the value, because they usually use one uplink.
+ * The last time that any connection of a process caused queueing delay. All connections of a
+ * process share this time, because they usually share one uplink. The map is keyed by
+ * `NetworkStack`, of which each process has one.
  */
 const lastQueueingAtMs = new WeakMap<NetworkStack, number>();
 
@@ -73,10 +78,13 @@ export class SendWindow {
   /** A measure of recent throughput: the acknowledged bytes, with exponential decay. */
   #recentlyAckedBytes = 0;
   #lastDecayAtMs = 0;
-  /** The round trip without queueing. */
+  /** The estimated round-trip time when no packets are queued in the network. */
   #baseRoundTripMs = Infinity;
   #roundTripMs = 0;
-  /** The part of the newest round trip that was spent in a busy process, and not in the network. */
+  /**
+   * The part of the latest round-trip time that was caused by a stalled event loop at either end,
+   * and not by the network.
+   */
   #stallMs = 0;
   /** Maximum growth of the window in one round trip. */
   #growthFactor = 2;
@@ -107,7 +115,7 @@ export class SendWindow {
     return this.#sentBytes - this.#sentBytesAtLastPing >= this.bytesPerPing;
   }
 
-  /** Whether a frame of this size may be sent whole now. */
+  /** Whether a frame of this size may be sent now, without being split into pieces. */
   canSendWhole(bytes: number): boolean {
     if (this.#sentBytes + bytes >= this.#idleCheckAtBytes) {
       this.#idleCheckAtBytes = this.#sentBytes + IDLE_CHECK_BYTES;

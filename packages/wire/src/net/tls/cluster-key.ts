@@ -22,15 +22,27 @@ export interface Authority {
  */
 export interface ClusterKey {
   readonly clusterId: string;
-  /** The CA certificates to trust: that of `signer`, then that of `previous`, if any. */
+  /**
+   * The certificates of the trusted CAs: first the signing CA, then the previous CA, if there is
+   * one.
+   */
   readonly ca: readonly string[];
-  /** The admin's certificate, followed by `chain`. */
+  /**
+   * The admin's client certificate, in PEM. During a CA rotation, the cross certificate in `chain`
+   * is appended.
+   */
   readonly cert: string;
-  /** The signer's private key. It is not enumerable, so that it cannot be logged by accident. */
+  /**
+   * The private key of the signing CA, which is also the key for `cert`. The property is not
+   * enumerable, so that it cannot be logged by accident.
+   */
   readonly key: string;
   /** The CA that signs new certificates. */
   readonly signer: Authority;
-  /** The CA that is still trusted between `key rotate` and `key retire`. Otherwise null. */
+  /**
+   * The old CA during a CA rotation, and null at other times. `quorate key rotate` starts a
+   * rotation, and the old CA stays trusted until `quorate key retire`.
+   */
   readonly previous: Authority | null;
   /**
    * The cross certificate during a CA rotation, and "" at other times. It holds the new CA's public
@@ -41,8 +53,8 @@ export interface ClusterKey {
 }
 
 /**
- * A cluster key file is invalid. The message, such as "is cut short", is meant to follow the file's
- * name. It never includes the file's contents, which are secret.
+ * Thrown for an invalid cluster key file. The caller puts the file's name before the message, as in
+ * "cluster.key is cut short". The message never includes the file's contents, which are secret.
  */
 export class ClusterKeyError extends Error {
   override readonly name = "ClusterKeyError";

@@ -53,7 +53,7 @@ export class HandshakeQueue {
     this.#roundRobin.schedule();
   }
 
-  /** The handshake has ended, or its socket has closed. Idempotent. */
+  /** Removes a handshake that has ended, or whose socket has closed. Idempotent. */
   remove(handshake: QueuedHandshake): void {
     const host = this.#hosts.get(handshake.host);
     if (host === undefined) return;

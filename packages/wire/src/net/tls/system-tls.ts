@@ -71,7 +71,10 @@ function toContextOptions({ ca, cert, key, crl }: TlsMaterial): SecureContextOpt
   return { ca: [ca], cert, key, crl: revocationLists, minVersion: "TLSv1.3" };
 }
 
-/** Connects, and holds back what is written until the server's certificate has been accepted. */
+/**
+ * Opens a TLS connection. Writes to the socket are buffered until the server's certificate has been
+ * accepted.
+ */
 export function connectSecurely({ host, port }: Address, dial: SecureDial): Socket {
   const { material, address } = dial;
   const options = toContextOptions(material);
@@ -130,9 +133,10 @@ export class TlsAcceptor {
   ) {
     this.#setup = setup;
     this.#material = setup.material();
-    // Check client certificates after the handshake, not during it. A client that logs in with a
-    // password has no certificate. A client with a bad certificate should get a HelloRefused that
-    // says what is wrong.
+    // Let the TLS handshake succeed without a valid client certificate, and check the certificate
+    // afterwards. A client that logs in with a password has no certificate. A client with a bad
+    // certificate should get a `HelloRefused` message that says what is wrong, instead of a bare
+    // TLS error.
     const options: TlsOptions = {
       ...this.#contextOptions(),
       requestCert: true,
@@ -167,9 +171,10 @@ export class TlsAcceptor {
 }
 
 /**
- * Reads the other side's identity from its certificate. If the certificate has no `quorate://` URI,
- * its common name is taken as a user of the cluster `userClusterId`. Pass null to disable that
- * fallback.
+ * Reads the other side's identity from its certificate. The identity is normally a `quorate://` URI
+ * among the subject alternative names. A certificate from an external CA may have no such URI. Its
+ * common name is then taken as the name of a user in the cluster `userClusterId`, unless that
+ * argument is null.
  */
 function readPeerCertificate(
   socket: TLSSocket,

@@ -5,8 +5,8 @@ import { ConnectionError } from "../connection-error.ts";
 import type { CertificateFailure, RemoteCertificate, TlsFailure } from "./tls-setup.ts";
 
 /**
- * The reply to a plaintext hello. Do not change its code or message: released clients depend on
- * both.
+ * The reply of a node that requires TLS to a Hello (the first handshake message) that arrives in
+ * plaintext. Do not change its code or message: released clients depend on both.
  */
 export const TLS_REQUIRED: HelloRefused = {
   type: "HelloRefused",
@@ -50,7 +50,7 @@ export interface Rejection {
 
 /**
  * Checks the certificate of an inbound connection. A peer must present a certificate, but a client
- * need not.
+ * need not. Returns the refusal message to send, or null to accept the connection.
  */
 export function checkCallerCertificate(
   certificate: RemoteCertificate | undefined,
@@ -170,7 +170,10 @@ const FAILURE_BY_CODE: Readonly<Record<string, CertificateFailure>> = {
   INVALID_PURPOSE: "wrongIdentity",
 };
 
-/** Converts the TLS library's verification error code, such as `CERT_HAS_EXPIRED`, to a rejection. */
+/**
+ * Converts the TLS library's verification error code, such as `CERT_HAS_EXPIRED`, to a
+ * {@link Rejection}.
+ */
 export function rejectionFrom(code: string): Rejection {
   return { failure: FAILURE_BY_CODE[code] ?? "untrusted", detail: code };
 }

@@ -51,7 +51,10 @@ class FormatScanner {
     this.#body = body;
   }
 
-  /** The offset after the value at `at`, which lies inside `depth` arrays and maps. */
+  /**
+   * Validates the value that starts at offset `at`, and returns the offset after it. `depth` is the
+   * number of arrays and maps that enclose the value.
+   */
   skipValue(at: number, depth: number): number {
     this.#valuesLeft -= 1;
     if (this.#valuesLeft < 0) {
@@ -66,6 +69,10 @@ class FormatScanner {
     return this.#skipLongFormat(format, at + 1, depth);
   }
 
+  /**
+   * Skips a value whose format byte is 0xc0 to 0xdf. Unlike MessagePack's "fix" formats, these do
+   * not store a number or a length inside the format byte. `at` is the offset after that byte.
+   */
   #skipLongFormat(format: number, at: number, depth: number): number {
     switch (format) {
       case 0xc0: // nil

@@ -8,7 +8,8 @@ import { ByteParts } from "./byte-parts.ts";
 import { PackedField } from "./packed-field.ts";
 
 /**
- * A binary field of at least this size is sent without a copy. For smaller ones, a copy is cheaper.
+ * A binary field of at least this size is passed to the connection by reference. A smaller field is
+ * copied into the frame, which is cheaper at that size.
  */
 const ZERO_COPY_MIN_BYTES: number = 64 * 1024;
 const ARENA_BYTES: number = 64 * 1024;
@@ -35,15 +36,16 @@ const packr = new Packr({
 renewArena();
 
 /**
- * Receives the immutable bytes in [`start`, `end`). Offsets are passed because creating a subarray
- * would cost as much as encoding the message.
+ * Receives one part of a frame: the range [`start`, `end`) of `bytes`, which must not be modified.
+ * Offsets are passed because creating a subarray would cost as much as encoding the message.
  */
 export type PartSink = (bytes: Uint8Array, start: number, end: number) => void;
 
 /**
- * The frame of `fields`, length prefix included. The caller owns its bytes.
+ * Encodes `fields` as a frame: a length prefix, followed by a MessagePack array (the body). The
+ * caller may keep the returned bytes.
  *
- * @throws EncodeError if the body would have more than `bodyMaxBytes`, or too many values.
+ * @throws EncodeError if the body would exceed `bodyMaxBytes`, or hold too many MessagePack values.
  */
 export function packFrame(fields: readonly unknown[], bodyMaxBytes: number): Uint8Array {
   const parts: Uint8Array[] = [];
@@ -143,8 +145,8 @@ function packWithZeroCopyField(
 }
 
 /**
- * Packs a nil in place of the already packed field, and sends that field's bytes instead of the
- * nil.
+ * Packs a frame in which one field is already encoded. A one-byte MessagePack nil is packed as a
+ * placeholder for that field. The field's bytes are then emitted instead of the placeholder.
  */
 function packWithPackedField(
   fields: readonly unknown[],
@@ -228,8 +230,8 @@ function checkedBodyBytes(
   if (bodyBytes > bodyMaxBytes) {
     throw new EncodeError("tooLarge", `a body of ${bodyBytes} bytes, at most ${bodyMaxBytes}`);
   }
-  // Too many values would make the receiver close the connection. Each takes at least one byte, so
-  // small bodies need no count.
+  // The receiver closes the connection if a body has too many MessagePack values. Each value takes
+  // at least one byte, so a small body cannot exceed the limit and is not counted.
   const valueCount = bodyBytes > BODY_VALUES_MAX ? countValues(fields) : 0;
   const valuesMax = valuesMaxOf(fields[0]);
   if (valueCount <= valuesMax) return bodyBytes;

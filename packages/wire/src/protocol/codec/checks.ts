@@ -4,7 +4,10 @@ import { isIdentifier } from "../ids.ts";
 /** Maximum length of human-readable text (a message, a remedy, an event), in UTF-16 code units. */
 export const TEXT_MAX_UNITS = 512;
 
-/** Longest `host:port`, in UTF-16 code units: a DNS name of 253, a colon, five digits. */
+/**
+ * Maximum length of a `host:port`, in UTF-16 code units: 253 for a DNS name, 1 for the colon and 5
+ * for the port.
+ */
 const ADDRESS_MAX_UNITS = 259;
 
 /** Maximum length of a client name, software version or capability, in UTF-16 code units. */
@@ -51,13 +54,13 @@ export function asBoolean(value: unknown, field: string): boolean {
   return value;
 }
 
-/** Bytes: a view of the decoded body, not a copy. */
+/** Binary data. The result is not a copy: it shares memory with the message that was decoded. */
 export function asBytes(value: unknown, field: string): Uint8Array {
   if (!(value instanceof Uint8Array)) throw badField(field, "binary");
   return value;
 }
 
-/** An id, such as that of a node, a cluster, a data directory or a process start. */
+/** An id, such as that of a node, a cluster, a data directory or one run of a node's process. */
 export function asIdentifier(value: unknown, field: string): string {
   if (typeof value !== "string" || !isIdentifier(value)) throw badField(field, "an identifier");
   return value;

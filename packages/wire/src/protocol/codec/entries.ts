@@ -47,7 +47,10 @@ function checksumOf(bytes: Uint8Array, previousCrc = 0): number {
 const checksumCache = new WeakMap<LogEntry, number>();
 /** Below this size, computing a checksum is cheaper than caching it. */
 const CHECKSUM_CACHE_MIN_BYTES = 4096;
-/** Below this size, a copy is cheaper than an extra buffer in a write. */
+/**
+ * For entry data below this size, copying is cheaper than passing a separate buffer to a vectored
+ * write.
+ */
 const ZERO_COPY_MIN_BYTES = 8192;
 
 function cacheChecksum(entry: LogEntry, checksum: number): number {
@@ -56,8 +59,9 @@ function cacheChecksum(entry: LogEntry, checksum: number): number {
 }
 
 /**
- * Returns the CRC-32 of the byte array `end`. This function exists only for compatibility with
- * release 0.1: it ignores `_entry`, and never returns null. Use `crc32` from `node:zlib` instead.
+ * Returns the CRC-32 of the second argument. The function's name, its unused `_entry` parameter and
+ * its nullable return type remain only for compatibility with release 0.1. It never returns null.
+ * Use `crc32` from `node:zlib` instead.
  */
 export function checksumOfEnd(_entry: LogEntry, end: Uint8Array): number | null {
   return checksumOf(end);

@@ -59,8 +59,8 @@ export function encodeFrame(message: WireMessage): Uint8Array {
 
 /**
  * Like {@link encodeFrame}, but uses the shortest encoding that the receiving node accepts.
- * `requestLevel` is a version number from that node's Hello, which tells what requests the node
- * supports.
+ * `requestLevel` is the version of the client API that the node announced in its handshake message
+ * (Hello).
  */
 export function encodeFrameFor(request: ClientRequest, requestLevel: number): Uint8Array {
   return packFrame(fieldsOf(request, requestLevel), FRAME_BODY_MAX_BYTES);

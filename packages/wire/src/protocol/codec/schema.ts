@@ -1,11 +1,12 @@
 /*
- * Declares messages and the structures inside them. One declaration gives the type, the encoder, the
- * validating decoder and the layout in the protocol pages. Import this module as `t`.
+ * A small schema language for protocol messages and the structures inside them. From one
+ * declaration it derives the TypeScript type, the encoder, the validating decoder, and the field
+ * list in the generated protocol documentation. Import this module as `t`.
  */
 import * as checks from "./checks.ts";
 import { asArray, asUncheckedArray, asMap, asText, asEnum, badField } from "./checks.ts";
 
-/** A message as the MessagePack array in its frame, with the type code first. */
+/** The wire form of a message: a MessagePack array of the type code, followed by the field values. */
 export type Fields = readonly unknown[];
 type ValuesByKey = Readonly<Record<string, unknown>>;
 
@@ -13,13 +14,14 @@ type ValuesByKey = Readonly<Record<string, unknown>>;
 export interface Field<T> {
   /** The field's type name in the generated protocol documentation. */
   readonly label: string;
-  /** The structures that the label refers to. */
+  /** Documentation for the nested structures that `label` mentions by name. */
   readonly layouts?: readonly Layout[];
   /**
-   * The wire value that means the same as omitting the field, such as 0 or false. It is undefined
-   * if an optional field has no such value.
-   * The presence of this property is what allows a field to be omitted, so required fields do not
-   * define it.
+   * The field's default on the wire, such as 0 or false. Sending this value is equivalent to
+   * omitting the field.
+   *
+   * A field may be omitted only if `"absent" in field` is true. So a required field lacks this
+   * property, and an optional field without a default sets it to undefined.
    */
   readonly absent?: unknown;
   encode(this: void, value: T): unknown;
@@ -27,7 +29,7 @@ export interface Field<T> {
   decode(this: void, value: unknown, name: string, earlierFields?: ValuesByKey): T;
 }
 
-/** A field whose property is optional in the type. */
+/** A field that becomes an optional property (`key?: T`) in the derived TypeScript type. */
 export interface Optional<T> extends Field<T | undefined> {
   readonly isOptional: true;
 }
@@ -45,7 +47,10 @@ export interface Layout {
 /** Converts one message type to fields and back. */
 export interface Codec<M> {
   readonly type: string;
-  /** First field of every body (docs/reference/protocol.md, "Frames"). A code is never reused. */
+  /**
+   * The number that identifies the message type. It is the first field of every message
+   * (docs/reference/protocol.md, "Frames"). A code is never reused.
+   */
   readonly code: number;
   readonly schema: Schema;
   /**
@@ -63,8 +68,8 @@ export interface Codec<M> {
   fromFields(fields: Fields): M;
 }
 
-// These two interfaces take the schema as a type parameter, so that the compiler copies its field
-// comments into declaration files.
+// These two interfaces take the schema as a type parameter, so that the comments on the schema's
+// fields appear in the generated .d.ts files.
 export interface Structure<S> extends Field<ObjectOf<S>> {}
 export interface Message<Type, S> extends Codec<ObjectOf<S, { readonly type: Type }>> {}
 
@@ -78,18 +83,21 @@ export type Of<D> =
         ? T
         : never;
 
-/** The object that has the fields of the schema `S`, and the properties of `Head`. */
+/**
+ * The object type described by the schema `S`, plus the extra properties in `Head`, such as a
+ * `type` tag.
+ */
 export type ObjectOf<S, Head = unknown> = Flat<
   Head & { readonly [K in keyof S as S[K] extends { isOptional: true } ? never : K]: Of<S[K]> } & {
     readonly [K in keyof S as S[K] extends { isOptional: true } ? K : never]?: Of<S[K]>;
   }
 >;
-/** Makes editors and errors show the properties, instead of how they were derived. */
+/** Flattens an intersection, so that editors and compiler errors show one plain object type. */
 type Flat<T> = { [K in keyof T]: T[K] } & {};
 
 const identity = (value: unknown): unknown => value;
 
-/** A value with a decoder of its own. Without `encode`, it is sent as it is. */
+/** Defines a field from a decoding function. If `encode` is omitted, the value is sent unchanged. */
 export function custom<T>(
   label: string,
   decode: checks.Check<T>,
@@ -179,7 +187,10 @@ export function addedLater<T>(field: Field<T>, absent: T): Field<T> {
   };
 }
 
-/** Like {@link addedLater}, but a program that builds the value may leave the property out. */
+/**
+ * Like {@link addedLater}, but the property is also optional in the TypeScript type, so the sending
+ * code need not set it.
+ */
 export function defaulted<T>(field: Field<T>, absent: T): Optional<T> {
   return { ...addedLater(field, absent), isOptional: true };
 }
@@ -248,7 +259,10 @@ export function tuple<S extends Schema>(
   };
 }
 
-/** An object that is sent as it is, so its fields' encoders do not run. Unknown keys are dropped. */
+/**
+ * An object that is sent unchanged as a MessagePack map, so the encoders of its fields do not run.
+ * Decoding drops unknown keys.
+ */
 export function map<S extends Schema>(label: string, schema: S): Structure<S> {
   const compiled = compileSchema(schema);
   return {
@@ -345,7 +359,10 @@ export function handWritten<C extends Codec<unknown>>(
   return { ...codec, ...functions };
 }
 
-/** For a decoder that is written by hand: the field at `at`, or `absent` if the sender omitted it. */
+/**
+ * For hand-written decoders. Returns `fields[at]`, or the default value `absent` if the sender
+ * omitted that field.
+ */
 export function fieldOr(fields: Fields, at: number, absent: unknown): unknown {
   return at < fields.length ? fields[at] : absent;
 }
@@ -363,7 +380,10 @@ export function byType<Cs extends readonly Codec<unknown>[]>(...codecs: Cs): ByT
 
 type CompiledField = ReturnType<typeof compileSchema>[number];
 
-/** All compiled fields have the same object shape, which keeps the loops over them fast. */
+/**
+ * Converts a schema to an array of field descriptions. All elements have the same object shape, so
+ * that V8 can optimize the loops over them.
+ */
 function compileSchema(schema: Schema, type = "") {
   return Object.entries(schema).map(([key, field], at) => {
     const { encode, decode, absent } = field;

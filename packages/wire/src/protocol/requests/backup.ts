@@ -65,11 +65,13 @@ export type CloseBackupRequest = RequestOf<typeof CloseBackup>;
 export type CloseBackupReply = ReplyOf<typeof CloseBackup>;
 
 /**
- * A position in the log, with enough detail to tell a cluster's diverged histories (lineages)
- * apart. Index and term alone are not enough: if all disks are rolled back, the cluster reuses them
- * for different entries. So the position also has a revision and an epoch that the reader has seen.
- * These two may come from a later entry than `index`. An epoch is one leader's period in office,
- * identified by a number and a random id.
+ * A position in the log. It also shows which history of the cluster (which lineage) the reader has
+ * been following.
+ *
+ * Index and term alone cannot show that: if all disks are rolled back, the cluster reuses indexes
+ * and terms for different entries. So the position also holds a store revision and an epoch that
+ * the reader has seen. An epoch is the period during which one leader leads. It has a number and a
+ * random id. The revision and the epoch may come from an entry after `index`.
  */
 export interface LineagePosition extends t.Of<typeof POSITION> {}
 const POSITION = t.map("position", {
@@ -82,8 +84,8 @@ const POSITION = t.map("position", {
 });
 
 /**
- * What an archiver needs to know about a ReadEntries reply, so that it need not decode the
- * commands.
+ * A summary of the entries in a ReadEntries reply. With it, a client that archives the log does not
+ * need to decode the commands.
  */
 export interface EntrySummary extends t.Of<typeof SUMMARY> {}
 const SUMMARY = t.map("summary", {
@@ -121,8 +123,9 @@ export const ReadEntries = define(
      * until one is assigned.
      */
     origin: t.nullable(t.identifier),
-    /** The earlier origins that `origin` has superseded, newest first. */
+    /** The ids of the earlier histories that a restore or recovery has replaced, newest first. */
     replaces: t.list(t.identifier),
+    /** Whether the node runs an embedding application's state machine alongside the key-value store. */
     hasApplication: t.boolean,
     /** The node's wall clock, in ms since 1970. */
     timeMs: t.integer,

@@ -18,8 +18,8 @@ const CURSOR = t.tuple("cursor", {
   /** The cursor's offset among the changes of `revision` (etcd's sub-revision). */
   sub: t.integer,
   /**
-   * The key at which to continue. Set only while the listing is in the compacted part of the
-   * history.
+   * The key at which the next page starts. Set only while the pages list puts that survived
+   * compaction (see `compactRevision` in the reply).
    */
   key: t.nullable(t.bytes),
 });
@@ -80,8 +80,9 @@ export type RevisionAtReply = ReplyOf<typeof RevisionAt>;
 
 /**
  * Opens a stream that delivers every change to a range of keys in order, without gaps or
- * duplicates. The request's id identifies the stream. It ends with a Cancel, or with an ErrorReply
- * `compacted` if undelivered changes have been compacted.
+ * duplicates. The request's id identifies the stream. The client ends the stream by sending Cancel.
+ * If undelivered changes have been compacted, the node ends the stream with the error code
+ * `compacted`.
  */
 export const Watch = define(
   {
@@ -106,8 +107,8 @@ export const Watch = define(
      */
     minRevision: t.integer,
     /**
-     * Report progress at least every 2.5 s, however many watches the node has. Older releases
-     * ignore this.
+     * Asks for a progress notification at least every 2.5 s. Without this flag, notifications may
+     * be less frequent on a node with many watches. Older releases ignore the flag.
      */
     wantsProgress: t.flag,
   }),
@@ -123,7 +124,7 @@ export const Watch = define(
      * events is a periodic progress notification.
      */
     revision: t.integer,
-    /** The revision was too large for one message, and continues in the next. */
+    /** Whether the events of `revision` did not fit in this message, and continue in the next. */
     isPart: t.boolean,
     events: EVENTS,
     /**

@@ -18,8 +18,9 @@ export const Status = define(
   { answeredBy: "anyNode", permission: "status", effect: "read" },
   message("Status", 0x23, {
     /**
-     * A node that is not the leader may delay its reply by up to this many ms, and replies as soon as
-     * it becomes the leader. If absent or 0, it replies immediately, as older releases always do.
+     * Lets a client wait for this node to become the leader. A node that is not the leader may
+     * delay its reply by up to this many ms, and replies as soon as it is elected. If the field is
+     * absent or 0, the node replies immediately, as older releases always do.
      */
     leadWaitMs: t.optional(t.number, 0),
     /** The node replies with this member's status instead of its own. Needs `FORWARDING_CAPABILITY`. */
@@ -52,7 +53,7 @@ export const FinishUpgrade = define(
     /** Only check whether the upgrade is possible. */
     dryRun: t.boolean,
   }),
-  /** The two formats are equal if there was nothing to finish. */
+  /** `format` equals `previousFormat` if no upgrade was waiting. */
   message("FinishUpgradeReply", 0xb8, {
     previousFormat: t.integer,
     /** The format that is enabled now, or would be without `dryRun`. */
@@ -76,13 +77,19 @@ export type MembersChange =
   | {
       readonly kind: "replace";
       readonly id: NodeId;
-      /** The replacement for `id`. It must be an id that was never used. */
+      /**
+       * The id of the new member that replaces member `id`. The cluster must never have used the
+       * new id.
+       */
       readonly withId: NodeId;
       readonly address: string;
     }
   | { readonly kind: "updateAddress"; readonly id: NodeId; readonly address: string };
 
-/** A field that is required for the given `kinds` of change, and must be nil for all other kinds. */
+/**
+ * A field that is required for the given `kinds` of membership change, and must be null for all
+ * other kinds.
+ */
 function fieldOnlyForKinds(field: t.Field<string>, ...kinds: MembersChange["kind"][]) {
   return t.decodedBy(t.nullable(field), (value, name, { kind }) => {
     if (kinds.some((one) => one === kind)) return field.decode(value, name);
@@ -106,7 +113,7 @@ export const ChangeMembers = define(
        * the check.
        */
       expectedConfigurationIndex: t.nullable(t.integer),
-      /** Proceed even if too few of the resulting voters are responding. */
+      /** Make the change even if too few of the new configuration's voters are responding. */
       force: t.boolean,
       /** Only report what would be done. */
       dryRun: t.boolean,
@@ -151,12 +158,13 @@ export const Subscribe = define(
   { answeredBy: "session", permission: "monitor", effect: "read", reply: "stream" },
   t.converted(
     message("Subscribe", 0x25, {
-      /** Maximum state updates per second, an integer from 1 to 50. Events are not rate-limited. */
+      /** Maximum status updates per second, an integer from 1 to 50. Events are not rate-limited. */
       stateRateMaxHz: t.where(t.integer, "an integer from 1 to 50", (hz) => hz >= 1 && hz <= 50),
       /**
-       * To resume a stream, identify the last event received. `resumeBootId` is the boot id of the
-       * node process that sent the event, and `resumeSequence` is the event's number. If the boot
-       * id is null, the stream starts from now.
+       * To resume a stream, the subscriber identifies the last event that it received.
+       * `resumeBootId` identifies the node process that sent the event, and changes at each
+       * restart. `resumeSequence` is the event's number. If `resumeBootId` is null, a new stream
+       * starts.
        */
       resumeBootId: t.nullable(t.identifier),
       resumeSequence: t.integer,
@@ -174,9 +182,9 @@ export const Subscribe = define(
       resumeSequence: resume?.sequence ?? 0,
     }),
   ),
-  /** The node's full state, sent at the start of a stream and after a gap. */
+  /** The node's full status, sent at the start of a stream and after a `StreamGap`. */
   message("StreamState", 0x40, { status: NODE_STATUS }),
-  /** Fields of the status that changed since the last state or delta of this stream. */
+  /** The status fields that changed since this stream's last `StreamState` or `StreamDelta`. */
   message("StreamDelta", 0x41, { changed: t.partial(NODE_STATUS) }),
   message("StreamEvents", 0x42, { events: t.list(NODE_EVENT) }),
   /** Sent after 500 ms without another message, to show that the node is alive. */

@@ -3,7 +3,8 @@ import type { Hello } from "../hello.ts";
 
 /**
  * Where a request is answered.
- * - `session`: on any node, by the code that handles the client's connection.
+ * - `session`: on any node, directly by the handler of the client's connection. Here "session"
+ * means that connection.
  * - `anyNode`: on whichever node receives the request.
  * - `anyMember`: like `anyNode`, except that a node removed from the cluster rejects the request.
  * - `leader`: only on the leader, and not while it is stopping.
@@ -11,20 +12,20 @@ import type { Hello } from "../hello.ts";
 export type AnsweredBy = "session" | "anyNode" | "anyMember" | "leader";
 
 /**
- * Who may send a request while authentication is enabled. The admin and the role `root` have every
- * permission except `member`.
+ * Who may send a request while authentication is enabled. The cluster's administrator and users
+ * with the role `root` have every permission except `member`.
  * - `open`: anyone. The request affects only the caller's own connection.
  * - `user`: any user.
  * - `keys`: a user whose roles cover the keys that the request reads or writes.
- * - `status`: any user, and any node of the cluster. Without `monitor` a user gets a reduced
- * status.
- * - `monitor`: the roles `monitor`, `operator` and `faults`.
- * - `operate`: the role `operator`.
- * - `faults`, `application`, `backup`: the role of that name.
- * - `root`: only the admin and the role `root`.
- * - `node`: a node certificate of this cluster, whether or not its holder is a member.
- * - `member`: the certificate of a current member. This is required even while authentication is
- * disabled.
+ * - `status`: any user, and any node of the cluster. A user who lacks the `monitor` permission sees
+ * only part of the status.
+ * - `monitor`: a user with the role `monitor`, `operator` or `faults`.
+ * - `operate`: a user with the role `operator`.
+ * - `faults`, `application`, `backup`: a user with the role of the same name.
+ * - `root`: only the administrator and users with the role `root`.
+ * - `node`: anyone with a node certificate of this cluster, even a non-member.
+ * - `member`: a current member, identified by its certificate. The certificate is required even
+ * while authentication is disabled.
  */
 export type Permission =
   | "open"
@@ -60,9 +61,9 @@ export interface RequestRules<Answerer = AnsweredBy, RequiredPermission = Permis
    */
   readonly capability?: string;
   /**
-   * For a request type added after release 0.3.0: the lowest `requestLevel` that supports it. A
-   * node announces its `requestLevel` in its `Hello`, as a version number for the set of requests
-   * that it knows. For a new request type, use the current `REQUEST_LEVEL` plus one.
+   * For a request type added after release 0.3.0: the version of the request protocol that
+   * introduced the type. A node announces its own version as `requestLevel` in its `Hello`. For a
+   * new request type, use the current `REQUEST_LEVEL` plus one.
    */
   readonly level?: number;
 }

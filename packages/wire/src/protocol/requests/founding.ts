@@ -1,6 +1,6 @@
 /*
- * The requests that create, join, restore and recover a cluster. To found a cluster is to create
- * it, and its founders are its initial members.
+ * The requests that bootstrap, join, restore and recover a cluster. `Found` is the protocol's name
+ * for the bootstrap request, and `founders` are the cluster's initial members.
  */
 import * as t from "../codec/schema.ts";
 import { FOUNDING_CAPABILITY, RESERVATION, RESTORE_CAPABILITY } from "../founding.ts";
@@ -18,23 +18,23 @@ import { define, message, type ReplyOf, type RequestOf } from "./definition.ts";
 const ADMIN_STEP_RULES = { answeredBy: "anyNode", permission: "root", effect: "write" } as const;
 
 /**
- * Runs one of the two steps of `quorate init` at a node that has no data yet. With `reserve`, the
- * node promises to create a cluster only with the given founders. As in Paxos, only a higher ballot
- * number overrides that promise. With `create`, it creates the cluster. The node makes each step
- * durable before it replies.
+ * Bootstraps a cluster. `quorate init` sends this request in two steps to nodes that have no data
+ * yet. With `reserve`, the node promises to create a cluster only with the given initial members.
+ * As in Paxos, only a higher ballot number overrides that promise. With `create`, the node creates
+ * the cluster. The node makes each step durable before it replies.
  */
 export const Found = define(
   { ...ADMIN_STEP_RULES, capability: FOUNDING_CAPABILITY },
   message("Found", 0x80, {
     /**
-     * `create` may be sent only once every founder has accepted `reserve` with this ballot. In a
-     * restore, every founder must also have prepared its initial state.
+     * `create` may be sent only once every initial member has accepted `reserve` with this ballot.
+     * In a restore, each of them must also have stored the restored state.
      */
     step: t.word(["reserve", "create"]),
     ...RESERVATION,
-    // Overrides the `founders` field of `RESERVATION`, keeping its place in the field order. This
-    // request encodes each founder as a pair. `RESERVATION`, which status replies also use, encodes
-    // each founder as a map.
+    // `RESERVATION` is shared with status replies, which encode each initial member as a map. This
+    // request encodes each as a pair, so it overrides the field. The field keeps its position in
+    // the message.
     founders: FOUNDERS,
   }),
   message("FoundReply", 0x88, {}),
@@ -50,8 +50,8 @@ export const Upload = define(
   { ...ADMIN_STEP_RULES, capability: RESTORE_CAPABILITY },
   message("Upload", 0x82, {
     /**
-     * The ballot number of the `reserve` step of {@link Found}. Upload only after every founder has
-     * accepted that step.
+     * The ballot number of the `reserve` step of {@link Found}. Upload only after every initial
+     * member has accepted that step.
      */
     ballot: t.integer,
     /** Position in the backup file. The node ignores a chunk that is not the next one. */
@@ -87,7 +87,10 @@ export const Join = define(
     address: t.address,
     /** Whether the joining node may replace an unresponsive member of the same name. */
     mayReplace: t.boolean,
-    /** Echoes `staysLearner` of the reply that admitted the node. False until then. */
+    /**
+     * Whether the node is to remain a learner instead of becoming a voter. The node copies this
+     * value from the JoinReply that added it to the cluster, and sends false before that reply.
+     */
     staysLearner: t.boolean,
   }),
   message("JoinReply", 0x89, {
@@ -96,7 +99,7 @@ export const Join = define(
     staysLearner: t.boolean,
     /** What blocks the join, for the operator. Empty if nothing does. */
     obstacle: t.text,
-    /** The obstacle stays until an operator acts. Absent means false. */
+    /** True if the join stays blocked until an operator acts. Absent means false. */
     needsOperator: needsOperatorField("obstacle"),
   }),
 );

@@ -1,4 +1,10 @@
-/* The requests that inspect one node, or inject faults into it. */
+/*
+ * The requests that inspect one node, or inject faults into it.
+ *
+ * Each definition starts with the request's traits. `effect: "read"` means that the request is safe
+ * to resend, even if it changes something. `capability` names a feature that the node must have
+ * announced in its handshake. `LAB_CAPABILITY` stands for fault injection and inspection.
+ */
 import { AIMED_FAULT, LINK_FAULTS } from "../aimed-fault.ts";
 import * as t from "../codec/schema.ts";
 import { LAB_CAPABILITY } from "../hello.ts";
@@ -33,8 +39,9 @@ export type SetFaultsRequest = RequestOf<typeof SetFaults>;
 export type SetFaultsReply = ReplyOf<typeof SetFaults>;
 
 /**
- * Injects a fault that targets one of the node's links, its disk, or certain messages. It replaces
- * any earlier fault with the same target. The node must have been started with `--allow-faults`.
+ * Injects a fault that is aimed at one target: one of the node's links, its disk, or certain
+ * messages. It replaces any earlier fault with the same target. The node must have been started
+ * with `--allow-faults`.
  */
 export const AimFault = define(
   { ...DIAGNOSTIC_REQUEST_TRAITS, permission: "faults" },
@@ -64,7 +71,8 @@ const DESCRIBED_ENTRY = t.map("described entry", {
   index: t.integer,
   term: t.integer,
   /**
-   * `noop`, `members`, `joint`, or the kind of command: `put`, `txn`, … More kinds may be added.
+   * `noop`, `members` (a configuration), `joint` (a joint configuration), or the kind of command:
+   * `put`, `txn`, … More kinds may be added.
    */
   kind: t.shortName,
   /** For example `put a=1`. Long keys and values are truncated. */
@@ -83,7 +91,7 @@ export const ReadLog = define(
   message("ReadLog", 0x5b, {
     /** Index of the last entry to return. Null means the latest. */
     lastIndex: t.nullable(t.integer),
-    /** A node returns at most 100. */
+    /** The number of entries to return. A node returns at most 100. */
     count: t.integer,
   }),
   message("ReadLogReply", 0x6b, {
@@ -94,13 +102,16 @@ export const ReadLog = define(
 export type ReadLogRequest = RequestOf<typeof ReadLog>;
 export type ReadLogReply = ReplyOf<typeof ReadLog>;
 
-/** Requests the next page of the trace of the Raft core's inputs and outputs. */
+/**
+ * A node keeps a trace of its Raft core's recent inputs and outputs. This request reads the next
+ * page of that trace.
+ */
 export const ReadTrace = define(
   { ...DIAGNOSTIC_REQUEST_TRAITS, permission: "root" },
   message("ReadTrace", 0x5c, {
     /**
-     * Copy `bootId` and `position` from the previous reply. Pass null and 0 to start at the oldest
-     * retained record.
+     * Identifies one run of the node's process. Copy `bootId` and `position` from the previous
+     * reply. Pass null and 0 to start at the oldest retained record.
      */
     bootId: t.nullable(t.identifier),
     position: t.integer,
@@ -115,7 +126,10 @@ export const ReadTrace = define(
      */
     isFresh: t.boolean,
     hasMore: t.boolean,
-    /** One line of a recording, in UTF-8 (docs/guides/recording.md). */
+    /**
+     * The page's records, encoded as one UTF-8 line in the file format of `quorate record`
+     * (docs/guides/recording.md).
+     */
     line: t.bytes,
   }),
 );
@@ -134,9 +148,9 @@ export const Measure = define(
   message("MeasureReply", 0x6d, {
     /** The node's wall-clock time at the end of the measurement, in ms since 1970. */
     wallMs: t.number,
-    /** The longest delay of a timer. */
+    /** The longest event loop delay, measured by how late a timer fired. */
     loopDelayMaxMs: t.nullable(t.number),
-    /** Time until a log write was durable. */
+    /** The median time that a log write took to become durable. */
     syncP50Ms: t.nullable(t.number),
     syncMaxMs: t.nullable(t.number),
   }),

@@ -91,7 +91,10 @@ const LEASE_LIST_REPLY = message("LeasesReply", 0x68, {
   revision: t.integer,
   /** Sorted by expiry, soonest first. */
   leases: t.list(LEASE_ID),
-  /** The same ids as one space-separated string. If it is present, `leases` is empty. */
+  /**
+   * The lease ids as one space-separated string, sent instead of the list. If this field is
+   * present, `leases` is empty.
+   */
   joined: t.optional(SPACE_SEPARATED_IDS, null),
 });
 export interface LeasesReply extends Omit<t.Of<typeof LEASE_LIST_REPLY>, "joined"> {

@@ -4,7 +4,9 @@
  * - A call is a name, optionally followed by its input: either a space and JSON, or `MAGIC` and a
  * value encoded by `packData`.
  * - A reply is `MAGIC`, a status byte, and a value encoded by `packData`.
- * If the leader rejects a command, it appends the error reply to the log in place of the command.
+ *
+ * The leader validates each command before proposing it. If the command is invalid, the leader
+ * proposes the error reply instead. A log entry can therefore hold a call or a reply.
  */
 import { inspect } from "node:util";
 import { unpackFields } from "../codec/body-reader.ts";
@@ -19,28 +21,34 @@ import { flatten, type FlattenOptions, unflatten } from "./value-cells.ts";
 const MAGIC = Buffer.from("\u00C1QTA1", "latin1");
 const STATUSES = ["ok", "refused", "invalid", "failed"] as const;
 const CALL_NAME_PATTERN = /^[\w.:/-]{1,64}/u;
-/** A value is flattened to a list of items, called cells. This many go into one MessagePack frame. */
+/**
+ * `packData` flattens a nested value to a list, whose items are called cells. This is the maximum
+ * number of cells in one MessagePack frame.
+ */
 const CELLS_PER_FRAME = 1024;
 const INPUT_PREVIEW_MAX_BYTES = 4096;
 
 /**
- * The symbol that names a typed application's validation method. The method checks (screens) a
- * command before it is proposed, and returns the bytes to append to the log. Untyped applications
- * have no such method.
+ * The key of the method with which a typed application validates a command before the leader
+ * proposes it. The method returns the bytes to append to the log: the command if it is valid, or
+ * else an error reply. Untyped applications have no such method.
  */
 export const SCREEN_COMMAND: unique symbol = Symbol.for("quorate.screenCommand");
 
 /**
- * The status of a typed application's reply. `refused` means that the application declined the
- * call, and the reply's value holds the name and message of its error. With `invalid` or `failed`,
- * the value is an error message.
+ * The status of a typed application's reply.
+ * - `ok`: the reply's value is the call's result.
+ * - `refused`: the application threw a `RefusalError`. The value holds the refusal's name and
+ * message.
+ * - `invalid`: the call has an unknown name or bad input. The value is an error message.
+ * - `failed`: running the call threw any other error. The value is an error message.
  */
 export type TypedStatus = (typeof STATUSES)[number];
 
 /**
- * Encodes a value deterministically: flattens it to a list of cells (primitives and tagged pairs),
- * and packs those into MessagePack frames.
- * @throws TypeError if it is not plain data.
+ * Encodes a value deterministically: flattens the value to a list of cells, and packs that list
+ * into MessagePack frames.
+ * @throws TypeError if the value is not plain data.
  */
 export function packData(value: unknown, options?: FlattenOptions): Uint8Array {
   const cells = flatten(value, options);
@@ -90,7 +98,10 @@ export function readCallInput(call: Uint8Array, name: string): unknown {
   }
 }
 
-/** Formats a binary-encoded call as one line of text. Null for any other bytes. */
+/**
+ * Formats a call whose input was encoded by `packData` as one line of text. Returns "(invalid
+ * call)" for an error reply that replaced a command in the log, and null for any other bytes.
+ */
 export function describeTypedCall(call: Uint8Array): string | null {
   if (readReplyStatus(call) !== null) return "(invalid call)";
   const name = readCallName(call);

@@ -36,7 +36,10 @@ export interface FlattenOptions {
    * that object instead of copying it. Such cells can be unflattened, but not serialized.
    */
   readonly keepsOriginal?: (original: object) => boolean;
-  /** Skips the check for getters and hidden properties, for a value that has already passed it. */
+  /**
+   * Skips the check for getters and non-enumerable properties. Set it if the value has already
+   * passed that check.
+   */
   readonly isChecked?: boolean;
 }
 

@@ -18,10 +18,10 @@ import { firstThatFits, type Narration, subjectAndVerb } from "./narration.ts";
 type VoteReply = TraceEvent<MessageFact>;
 
 /**
- * Describes recent elections in sentences for the dashboard. The dashboard prefers the newest
- * sentence, and `recencyBonus` adjusts that ranking. The bonus is measured in message delays (the
- * time that one message takes to arrive). A sentence with a bonus of -12 counts as 12 message
- * delays older than it is.
+ * Describes recent elections in sentences for the dashboard. The dashboard prefers the sentence
+ * with the newest timestamp. A sentence's `recencyBonus` shifts its timestamp for that comparison,
+ * in units of the time that a message takes to arrive. So 0.5 makes a sentence rank as slightly
+ * newer, and -12 as much older.
  */
 export function narrateElections(context: LiveContext): Narration[] {
   const { recentEvents, runningNodes } = context;
@@ -59,6 +59,10 @@ export function narrateElections(context: LiveContext): Narration[] {
 /** Narrates a node learning of a higher term, or a leader stepping down or transferring leadership. */
 function narrateTermChange({ nodeId, fact, before, after, atMs }: LiveEvent): Narration[] {
   const stepsDown = before.role === "leader" && after.role !== "leader";
+  /**
+   * An event's `fact` says what happened. The kind `turn` is a change of role or another transition
+   * in an election.
+   */
   if (fact.kind === "turn" && stepsDown) return [{ text: fact.sentence, atMs }];
   if (fact.kind === "send" && fact.message.type === "TimeoutNow") {
     return [

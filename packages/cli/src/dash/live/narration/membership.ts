@@ -5,12 +5,14 @@ import { knownHoldersOf, type LiveContext, stateIfStillLeader } from "../live-co
 import { describeQuorumCount, firstThatFits, type Narration } from "./narration.ts";
 
 /**
- * Describes recent membership changes in sentences for the dashboard. When several sentences
- * compete, the dashboard shows the newest. A `recencyBonus` gives a sentence priority by treating
- * it as newer than it is. A configuration entry's `kind` is one of:
+ * Describes recent membership changes in sentences for the dashboard. The dashboard shows only the
+ * sentence with the latest timestamp. To give a sentence priority, its `recencyBonus` is added to
+ * that timestamp, in units of one message's travel time.
+ *
+ * A configuration entry's `kind` is one of:
  * - `joint`: the joint configuration, C_old,new.
  * - `new`: the C_new that ends a joint configuration.
- * - `members`: any other configuration.
+ * - `members`: any other configuration, such as one that adds a learner.
  */
 export function narrateMembership(context: LiveContext): Narration[] {
   return context.recentEvents.flatMap((event) => {

@@ -1,4 +1,11 @@
-/* Narrates how a leader makes a follower's log match its own (Raft §5.3). */
+/*
+ * Writes the dashboard's sentences about how a leader makes a follower's log match its own (Raft
+ * §5.3).
+ *
+ * Each sentence describes a batch: events of one kind that happened at about the same time. The
+ * dashboard prefers the most recent sentence, and `recencyBonus` makes a sentence count as more
+ * recent than it is.
+ */
 import type { AppendEntriesReply } from "@quorate/wire";
 import { formatList } from "../../../output/format-list.ts";
 import { entriesText } from "../../../playback/message-wording.ts";
@@ -159,8 +166,8 @@ function narrateOverwrites(batch: readonly MessageTraceEvent[], context: LiveCon
   const last = batch.at(-1);
   if (last === undefined) return [];
   const entryNames = formatEntryNames(batch.flatMap(entriesDroppedBy), context);
-  // A committed entry can be overwritten only in a lab scenario that disables one of Raft's safety
-  // rules.
+  // A committed entry can be overwritten only in a demonstration that turns off one of Raft's
+  // safety rules.
   const wasCommitted = batch
     .flatMap(entriesDroppedBy)
     .some((entry) =>

@@ -9,8 +9,8 @@ import { confirmationText } from "./reads.ts";
 import { orphanedWriteText, pendingWriteText } from "./writes.ts";
 
 /**
- * Describes the cluster's state, for when there is no recent event to narrate. `scene` is what the
- * dashboard's diagram currently shows.
+ * Returns the dashboard's caption for when nothing has happened recently: a description of the
+ * cluster's current state. `scene` is what the dashboard's diagram shows.
  */
 export function describeSteadyState(context: LiveContext, scene: Scene): string {
   const { nodes, configuration, leaders } = context;
@@ -53,6 +53,11 @@ function minorityText(configuration: Configuration, runningIds: readonly string[
   return `${openingClause}, nobody is elected and nothing is committed.`;
 }
 
+/**
+ * Says what the leader is waiting for: confirmation of its leadership for a read, or the commit of
+ * a write or a membership change. Otherwise says whether it can reach the other voters. `leader` is
+ * a trace event of the leader, and `leader.after` is the leader's state after that event.
+ */
 function leaderText(leader: LiveEvent, context: LiveContext): string {
   const { nodeId, configuration, after } = leader;
   const waitingText =

@@ -1,8 +1,10 @@
 /*
- * Describes, in sentences for the dashboard, what happens to a log entry from its append until it
- * is committed or lost. That may span several terms.
- * Each `LiveEvent` includes its node's state after the event. So a variable such as `leader` holds
- * that node's latest event, and is used as the node's current state.
+ * Writes the dashboard's sentences about a log entry, from its append until it is committed or
+ * lost. That may span several terms. The dashboard chooses the most recent sentence. A positive
+ * `recencyBonus` makes a sentence count as more recent than it is.
+ *
+ * Each `LiveEvent` has its node's state after the event in `after`. So a node's latest event serves
+ * as the node's current state, in variables such as `leader`.
  */
 import { hasQuorum } from "@quorate/node/playback";
 import { formatList } from "../../../output/format-list.ts";
@@ -91,7 +93,8 @@ function narratePending(
       (event) => event.term === leader.after.term && acknowledges(event, index),
     ),
   ];
-  // Wait one message delay after a win, so that the election's result is narrated first.
+  // If the leader has just won its election, the election's result should be narrated first. So
+  // this sentence follows later, by the time that a message takes between two nodes.
   const delayedWinTimes = leaderEvents
     .filter((event) => isTransition(event, "won"))
     .map(({ atMs }) => atMs + messageDelayMs);

@@ -7,10 +7,13 @@ import { SessionPool } from "./session-pool.ts";
 export type CallerContext = RequestContext & { caller: Caller };
 
 /**
- * Creates the context in which the node handles an etcd client's requests. `mayShareLogEntries`
- * lets the client's writes be batched with other writes into one log entry. `onHistoryUpdate` does
- * nothing here. Quorate's own clients use such updates to detect that the cluster was restored from
- * a backup, but etcd clients cannot.
+ * Creates the context in which the node handles an etcd client's requests.
+ *
+ * `mayShareLogEntries` lets the client's writes be batched with other writes into one log entry.
+ *
+ * `onHistoryUpdate` receives the ids of the cluster's recent leader terms. Quorate's own clients
+ * compare these ids to detect a restore from a backup. etcd clients have no such check, so the ids
+ * are ignored here.
  */
 export function contextFor(caller: Caller): CallerContext {
   return {
@@ -25,8 +28,10 @@ export function contextFor(caller: Caller): CallerContext {
 }
 
 /**
- * Resources shared by all etcd connections of one principal (user). A channel holds the sessions
- * that deduplicate writes and, on a follower, the connections that forward requests to the leader.
+ * Passes the etcd requests of one principal (user) to the node. All of that user's connections use
+ * the same channel. They thus share the sessions that deduplicate writes and, on a follower, the
+ * connections that forward requests to the leader.
+ *
  * Sharing matters because Kubernetes alone opens over 60 connections, and a client of the JSON
  * gateway may open a connection for each request.
  */

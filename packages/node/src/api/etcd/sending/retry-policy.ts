@@ -8,7 +8,10 @@ import { refusalKind, RefusedError, timedOutError } from "../errors.ts";
 import type { NodeParts } from "../node-parts.ts";
 import type { Call } from "../rpc.ts";
 
-/** How long a request is worth retrying. */
+/**
+ * The parts of an etcd client's call that decide how long its request is retried: the deadline, and
+ * whether the client is still waiting.
+ */
 export interface CallDeadline extends Pick<
   Call,
   "deadlineMs" | "isEnded" | "halfClosedRequestAtMs" | "onEnd"
@@ -60,9 +63,9 @@ export class RetryPolicy {
   async awaitRetry(reply: ErrorReply): Promise<void> {
     const { clock } = this.#node;
     const isWrite = CLIENT_REQUESTS[this.#request.type].effect === "write";
-    // An attempt that was refused as `unauthenticated` was not applied. Its outcome can still be
-    // `unknown`, because an earlier attempt may have been applied. `#mayHaveApplied` already tracks
-    // earlier attempts.
+    // An `unknown` outcome normally puts the write in doubt. `unauthenticated` is an exception:
+    // this attempt was not applied, and the store says `unknown` only because an earlier attempt
+    // may have been. `#mayHaveApplied` already covers the earlier attempts.
     if (isWrite && reply.outcome === "unknown" && reply.code !== "unauthenticated") {
       this.#mayHaveApplied = true;
     }
@@ -92,16 +95,17 @@ export class RetryPolicy {
     // The store may be full precisely because an earlier attempt of this write was applied. So
     // retry an in-doubt write, to learn its outcome.
     if (code === "storageFull") return this.#mayHaveApplied;
-    // Do not retry `tooManyLeases`, although its code says that the failure is transient. The store
-    // stays at its lease limit even when the load drops.
+    // Retry transient errors, except `tooManyLeases`. Its error code counts as transient, but the
+    // store stays at its lease limit even when the load drops.
     return refusalKind(code) === "transient" && reason !== "tooManyLeases";
   }
 
   /**
    * Converts the last reply to the error that the client gets. An in-doubt write is reported as a
    * timeout, because clients take any other error to mean that nothing was written.
-   * The exception is an error of the kind `recorded`. The session has stored that error as this
-   * write's result, so no attempt can have been applied.
+   *
+   * The exception is an error that the session has stored as this write's final result
+   * (`refusalKind` returns "recorded"). Such an error proves that no attempt was applied.
    */
   #toEtcdError(reply: ErrorReply): EtcdError {
     const isDefinitelyRejected =

@@ -12,11 +12,12 @@ import { traitsOf } from "../../../service/request-traits.ts";
 import { checkPermission } from "../../../service/access/permission-check.ts";
 
 /**
- * How long a write may stay unsubmitted if its client has half-closed the connection (closed its
- * sending side). After this time, the write is dropped.
- * The time is a compromise. Some clients half-close right after each request and still expect a
- * reply, and their write may first have to wait for a session. Other clients half-close because
- * they have timed out.
+ * A client may half-close its connection (close its sending side) while its write still waits to be
+ * submitted. Such a write is dropped after this time.
+ *
+ * The time is a compromise. Some clients half-close after every request and still expect a reply,
+ * so their writes need time to get a session. Other clients half-close because they have timed out,
+ * and no longer want the write.
  */
 const HALF_CLOSED_WAIT_MS = 500;
 
@@ -29,9 +30,14 @@ interface PendingRequest {
 }
 
 export interface SenderOptions {
+  /** The components of this node that the etcd API uses. */
   readonly parts: NodeParts;
   readonly caller: Caller;
   readonly connection: Pick<ClientConnection, "whenWritable" | "noteStoreBytesRead">;
+  /**
+   * The client sessions and the connections to the leader, which all etcd connections of one user
+   * share.
+   */
   readonly channel: PrincipalChannel;
   /**
    * Called with the revision of a reply from the leader. This node may not have applied that

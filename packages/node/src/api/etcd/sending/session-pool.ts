@@ -18,7 +18,7 @@ export interface Slot {
   readonly serial: number;
 }
 
-/** Sends OpenSession once. */
+/** Sends an OpenSession request, without retrying, and passes the reply to the callback. */
 type SendOpenSession = (reply: (reply: ClientReply) => void) => void;
 
 type Waiter = (result: Slot | ErrorReply | null) => void;
@@ -115,7 +115,10 @@ export class SessionPool {
   }
 }
 
-/** The sliding window of one session's serials. */
+/**
+ * A client session. It gives each write a serial number, from a fixed-size window that starts at
+ * the oldest unfinished write.
+ */
 class Session {
   /** When the store was last known to have renewed this session. */
   renewedAtMs: number;

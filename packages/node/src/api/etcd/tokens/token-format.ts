@@ -1,11 +1,13 @@
 /*
- * A token (since 0.2) consists of base64url parts, joined by dots:
+ * The format of the auth tokens of the etcd API, since release 0.2. A token consists of base64url
+ * parts, joined by dots:
  *
  * claims . signature . the issuing node's certificate in DER [. intermediate CAs]
  *
- * The claims are a JSON array: user, password version, origin (see `Claims`), expiry. The node
- * signs them with its TLS key, so no secret is replicated, and a backup does not help to forge a
- * token (decision 37).
+ * The claims are a JSON array of the fields of `Claims`: `[user, passwordVersion, origin,
+ * expiresAtMs]`. The node signs the claims with its own TLS key. So no signing secret is
+ * replicated, and a stolen backup does not help to forge a token (decision 37 in
+ * docs/internals/decisions).
  */
 import type { KeyObject } from "node:crypto";
 import { createPrivateKey, sign, verify } from "node:crypto";

@@ -13,8 +13,8 @@ import { parseToken, signToken } from "./token-format.ts";
  */
 export const TOKEN_LIFETIME_MS: number = 2 * 3_600_000;
 /**
- * An expired token stays valid on a node as long as it is used there at least this often, as in
- * etcd. This is needed because some clients never log in again.
+ * A node keeps accepting an expired token as long as the token is used on that node at least this
+ * often, as in etcd. This is needed because some clients never log in again.
  */
 export const TOKEN_IDLE_MS = 300_000;
 /**
@@ -29,7 +29,7 @@ export interface TokensOptions {
   readonly members: () => readonly NodeId[];
   /** The unique id that the cluster got at its creation. A restore or recovery changes it. */
   readonly origin: () => OriginId | null;
-  /** In ms since 1970. */
+  /** Returns the wall-clock time, in milliseconds since the Unix epoch. */
   readonly wallMs: () => number;
 }
 
@@ -44,7 +44,10 @@ interface VerifiedToken extends Claims {
    * the token is verified again, since the CAs or revocation lists may have changed.
    */
   readonly verifiedWithCredentials: TlsCredentials;
-  /** When a trusted CA next becomes valid or expires. The token is then verified again. */
+  /**
+   * The next time at which a trusted CA certificate becomes valid or expires. After that time, the
+   * token must be verified again.
+   */
   readonly recheckAtMs: number;
   lastUsedAtMs: number;
 }
@@ -56,7 +59,10 @@ interface VerifiedToken extends Claims {
  */
 export class Tokens {
   readonly #options: TokensOptions;
-  /** Roughly in the order of last use. */
+  /**
+   * Verified tokens, keyed by their SHA-256 digest. Ordered roughly from least to most recently
+   * used.
+   */
   readonly #cache = new Map<string, VerifiedToken>();
   readonly #trustChecks = new WeakMap<TlsCredentials, TrustCheck>();
   /** Caches the latest digest, because each RPC looks up its token several times in a row. */

@@ -32,8 +32,9 @@ export interface SharedConnectionResources {
   readonly clock: Clock;
   readonly scheduler: ReplyScheduler;
   /**
-   * `strangers` are unauthenticated clients. They have their own scheduler, so that even a flood of
-   * them barely delays authenticated users.
+   * These limit the time that each event loop iteration spends on requests. In this file, `users`
+   * are authenticated clients and `strangers` are unauthenticated clients. Each group has its own
+   * scheduler, so that even a flood of unauthenticated clients barely delays the others.
    */
   readonly jobSchedulers: { readonly users: JobScheduler; readonly strangers: JobScheduler };
   readonly loginDeadlines: LoginDeadlines;
@@ -73,7 +74,10 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
   readonly largeRequests: Semaphore = new Semaphore(LARGE_REQUESTS_MAX_BYTES);
   /** The calls whose replies are not yet sent in full. */
   readonly calls: Set<ConnectionCall> = new Set();
-  /** Tells the client to open no more calls here, and closes once the open ones have ended. */
+  /**
+   * Tells the client to start no more calls on this connection, and closes the connection once the
+   * open calls have ended.
+   */
   drain: () => void = () => this.disconnect();
   /**
    * Asks the client to move to a new connection. Unlike {@link drain}, it leaves an idle HTTP/1.1
@@ -82,7 +86,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
   requestReconnect: () => void = () => this.drain();
   /** Before a disconnect: tells the client which calls were not started, so that it retries them. */
   sendGoaway: (() => void) | null = null;
-  /** Null for HTTP/1.1. */
+  /** The HTTP/2 session's limits on concurrent calls and streams. Null for HTTP/1.1. */
   limits: SessionLimits | null = null;
   /** The number of open calls that may run indefinitely. */
   openEndedCallCount = 0;
@@ -138,7 +142,10 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
     return this.#unsentBytes.stream >= CONGESTED_BYTES;
   }
 
-  /** Whether the connection is admitted, which means that its memory is charged to the budget. */
+  /**
+   * Whether room for this connection has been reserved in the node's memory budget. Such a
+   * connection is called admitted.
+   */
   get isAdmitted(): boolean {
     return this.socket.isAdmitted;
   }
@@ -181,8 +188,9 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
   }
 
   /**
-   * Charges the connection's memory to its user. Call once after construction, and whenever users
-   * may have changed.
+   * Decides who is charged for the connection's memory: the authenticated user, or else the
+   * client's host. Also updates whether the connection counts as authenticated. Call once after
+   * construction, and whenever a login or a change to the cluster's users may affect the answer.
    */
   updateOwner(): void {
     if (this.isClosed) return;
@@ -210,15 +218,26 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
     }
   }
 
+  /**
+   * Tries to reserve memory for an unauthenticated connection, charged to the client's host.
+   * Returns false if the budget has no room.
+   */
   tryAdmit(): boolean {
     return (this.socket.isAdmitted = this.#accounts.chargeToHost());
   }
 
-  /** Whether `job` may take one step now. If not, the scheduler resumes it later. */
+  /**
+   * A job processes a request in steps. Returns whether `job` may run its next step now. If not,
+   * the job scheduler resumes the job later.
+   */
   mayRunNow(job: Job): boolean {
     return !this.isClosed && this.#jobScheduler().mayRunNow(job, this.#jobs);
   }
 
+  /**
+   * Records that the client has started a call. Each call raises the client's allowance (credit) of
+   * protocol overhead bytes.
+   */
   noteCall(): void {
     if (!this.#hasReceivedCall && !this.isAdmitted && !this.isClosed) {
       this.#shared.loginDeadlines.admitOrEvictOthers(this);
@@ -276,6 +295,10 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
     this.#shared.scheduler.charge(bytes);
   }
 
+  /**
+   * Runs the oldest queued read of the store, if there is room for its reply. Returns the number of
+   * bytes read.
+   */
   sendNext(): number {
     const [read] = this.#queuedStoreReads;
     if (read === undefined || !(this.isClosed || this.#canSendReplies())) return 0;
@@ -308,11 +331,12 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
     this.#jobs.clear();
     this.#shared.loginDeadlines.remove(this);
     for (const poll of Object.values(this.#shared.overheadPolls)) poll.remove(this);
-    // Deferred, because a service may be in the middle of sending.
+    // Deferred, because an RPC handler may be in the middle of sending a response.
     queueMicrotask(() => {
       for (const call of this.calls) call.cancel();
       for (const listener of listeners) listener();
-      // Queued reads must still run, because the node's service has counted them as pending.
+      // The node counts each queued read as a pending request until the read has run. So queued
+      // reads must run even though the connection is closed.
       if (this.#queuedStoreReads.size > 0) this.#shared.scheduler.add(this);
     });
   }
@@ -377,6 +401,10 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
     return this.#unsentBytes.reply < CONGESTED_BYTES;
   }
 
+  /**
+   * Whether the node may send more reply bytes in this event loop iteration. This limit is separate
+   * from the memory budget.
+   */
   #hasSendBudget(): boolean {
     return this.#shared.scheduler.hasBudget;
   }

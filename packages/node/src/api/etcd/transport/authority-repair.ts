@@ -1,10 +1,13 @@
 /*
- * Two versions of etcd's Go client send an invalid `:authority` header. Version 3.4 sends a URL,
- * but only on connections that carry a single call. Version 3.5.0 sends `#initially=[ENDPOINTS]` in
- * every call. node:http2 resets such streams, and has no option to accept them.
- * Once node:http2 owns a socket, incoming bytes can no longer be rewritten. A relay in JavaScript
- * can rewrite them, but is slower. So this module reads and repairs the first request itself. It
- * then gives node:http2 a relay if later requests need repair too, and otherwise the socket.
+ * Repairs the invalid `:authority` header that two versions of etcd's Go client send. Version 3.4
+ * puts a URL in the header, but only on connections that carry a single call. Version 3.5.0 sends
+ * `#initially=[ENDPOINTS]` in every call. node:http2 resets such streams, and has no option to
+ * accept them.
+ *
+ * Once node:http2 owns a socket, incoming bytes can no longer be rewritten. So this module reads
+ * and repairs the first request before it hands over the socket. If later requests need repair too,
+ * node:http2 gets a relay instead: a JavaScript stream that wraps the socket and rewrites its
+ * input. A relay is slower than the bare socket.
  */
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";

@@ -6,19 +6,28 @@ import { MemoryCharge } from "../memory-charge.ts";
 import { CALLER_BYTES } from "./calls/call-costs.ts";
 
 export interface ConnectionAccountsOptions {
+  /**
+   * The node's memory budget. Memory is charged to accounts, and each account counts against the
+   * share of its owner: a user or a client machine.
+   */
   readonly budget: MemoryBudget;
-  /** The client's host, which is charged while the connection is unauthenticated. */
+  /**
+   * The owner that represents the client's machine. The connection's memory is charged to this
+   * owner until a user authenticates.
+   */
   readonly host: Owner;
-  /** The memory of the connection itself. */
+  /** The memory that the open connection uses, excluding its requests. */
   readonly connectionBytes: number;
   readonly ownerOf: (caller: Caller) => Owner;
   readonly onEvicted: () => void;
 }
 
 /**
- * The memory budget accounts of one connection. Each caller has an account, because a proxy may
- * send the calls of many users over one connection. A further account covers the memory of the
- * connection itself. That memory is charged to the first authenticated user, if there is one.
+ * Tracks the memory that one client connection uses, in accounts of the node's memory budget.
+ *
+ * Each caller (an identity that sends requests) has its own account, because a proxy may send the
+ * requests of many users over one connection. One more account covers the connection's own
+ * overhead, which is charged to the first authenticated user, if there is one.
  */
 export class ConnectionAccounts {
   readonly connectionAccount: Account;
@@ -46,7 +55,8 @@ export class ConnectionAccounts {
 
   /**
    * Updates the owner of each caller's account according to the current access policy. Returns the
-   * first owner that is authenticated (not a `stranger`), or null if there is none.
+   * first authenticated owner, or null if there is none. An unauthenticated owner has the kind
+   * `stranger`.
    */
   updateOwners(): Owner | null {
     let firstUser: Owner | null = null;
@@ -85,9 +95,10 @@ export class ConnectionAccounts {
     connectionAccount.changeOwner(owner);
     const { connectionBytes } = this.#options;
     const { connections, watches, waiters } = connectionAccount.user.usage;
-    // The budget may be full of this user's running requests. Those finish soon, so they must not
-    // keep the user from connecting. The connection may therefore use the budget's emergency
-    // reserve, as long as the user's long-lived memory stays within `maxReservationBytes`.
+    // This user's running requests may have used up the budget. Requests finish soon, so they must
+    // not keep the user from connecting. The connection may therefore use the budget's emergency
+    // reserve, on one condition: the user's long-lived memory (connections, watches and waiting
+    // calls) must stay within `maxReservationBytes`, the most that a single request may use.
     const mayUseReserve =
       connections + watches + waiters + connectionBytes <= connectionAccount.maxReservationBytes;
     return this.#connectionCharge.trySet(

@@ -24,8 +24,8 @@ const HTTP2_PREFACE_START = "PRI";
 const KEEP_ALIVE_MS = 30_000;
 
 /**
- * The connection limit may be exceeded by this many sockets, so that new clients can still identify
- * themselves when the port is full.
+ * The connection limit may be exceeded by this many sockets, so that new clients can still
+ * authenticate when the limit has been reached.
  */
 const SPARE_SOCKETS = 32;
 
@@ -58,8 +58,8 @@ export interface EtcdListenerOptions {
 }
 
 /**
- * Accepts sockets under the same security rules as the node's native port, and detects whether each
- * speaks HTTP/2 or HTTP/1.1.
+ * Listens on the port for etcd clients. Applies the same security rules as the port for Quorate's
+ * own (native) protocol, and detects whether each client speaks HTTP/2 or HTTP/1.1.
  */
 export class EtcdListener implements Listener {
   host = "";
@@ -78,10 +78,10 @@ export class EtcdListener implements Listener {
     this.#options = options;
     this.#clients = new PortClients(connectionsMax);
     const { hasCertificate } = security();
-    // New sockets are not charged to the memory budget yet, so limit their number instead. Allow as
-    // many as would fit in `budget.unauthenticatedPool`, the memory pool for unauthenticated
-    // clients. With TLS, limit each remote host to 5/8 of these sockets, which matches its maximum
-    // share of that pool.
+    // A socket is not charged to the memory budget when it is accepted, so limit the number of
+    // unauthenticated sockets instead. Allow as many as would fit in the memory pool for
+    // unauthenticated clients. With TLS, one remote host's connections may use at most 5/8 of that
+    // pool, so allow each host 5/8 of the sockets.
     const bytesPerConnection = CONNECTION_BYTES[hasCertificate ? "encrypted" : "plain"];
     const totalMax = Math.max(
       64,
@@ -134,8 +134,8 @@ export class EtcdListener implements Listener {
       alpnProtocols().find((name) => offered.includes(name));
     return systemStack.createServer(
       {
-        // No hard limit here: when the port is full, unauthenticated sockets are closed to admit
-        // new ones.
+        // No hard limit here: at the connection limit, unauthenticated sockets are closed to make
+        // room for new ones.
         socketsMax: Infinity,
         tls: undefined,
         security:
@@ -199,7 +199,7 @@ export class EtcdListener implements Listener {
       deadline.cancel();
       stream.off("data", onData).pause();
       stream.unshift(firstBytes);
-      // The hello of Quorate's native protocol begins with its length, whose first byte is 0.
+      // A native client's first message begins with a length prefix, whose first byte is 0.
       if (firstBytes[0] === 0) {
         stream.resume().end(encodeFrame(WRONG_PORT_REFUSAL), () => stream.destroy());
         return;

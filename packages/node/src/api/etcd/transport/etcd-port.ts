@@ -45,10 +45,12 @@ export interface EtcdPortOptions {
   readonly security: PortSecurity;
   readonly budget: MemoryBudget;
   readonly connectionsMax: number;
+  /** The timeout for the TLS handshake. The wait for the client's first bytes has the same timeout. */
   readonly greetingTimeoutMs: number;
   readonly electionTimeoutMs: number;
   readonly clock: Clock;
   readonly log: Log;
+  /** Records the node's metrics. */
   readonly meter: Meter | undefined;
 }
 
@@ -59,8 +61,8 @@ interface ServingState {
 }
 
 /**
- * The port of etcd's API. It answers health probes from the start, and accepts API calls once the
- * node is serving.
+ * The network port that serves the etcd-compatible API. It answers health probes as soon as it is
+ * open, and accepts API calls once the node is serving.
  */
 export class EtcdPort {
   /** The node's lifecycle phase. The code that created this port keeps it up to date. */
@@ -71,9 +73,9 @@ export class EtcdPort {
   readonly #servers: HttpServers;
   readonly #statusPages: StatusPages;
   /**
-   * The limits and schedulers that all connections share. Authenticated clients count against the
-   * `users` limits, and unauthenticated clients against the `strangers` limits. An `OverheadPoller`
-   * limits protocol overhead, meaning received bytes that are not request bodies.
+   * The limits and schedulers that all connections share. Some exist twice: `users` is for
+   * authenticated clients, and `strangers` is for unauthenticated ones. An `OverheadPoller`
+   * periodically checks that a client is not sending too many bytes outside of request bodies.
    */
   readonly #sharedResources: SharedConnectionResources;
   readonly #connections = new Set<ApiConnection>();
@@ -153,7 +155,7 @@ export class EtcdPort {
     await this.#serving?.calls.drain(DRAIN_MS);
   }
 
-  /** Fails every call, now and from now on. */
+  /** Fails the calls in progress, and all future calls. */
   failAllCalls(): void {
     this.#serving?.calls.stop();
   }

@@ -35,9 +35,10 @@ const AUTHORITY_RELAY_BYTES = 64 * 1024;
 const GOAWAY_FRAME = Buffer.from("0000080700000000000000000000000000", "hex");
 
 /*
- * The options for an HTTP/2 session. Its internal buffers need no limit here, because Node.js
- * bounds them: it stops reading while a write is blocked, takes one block of headers at a time, and
- * ends a session with 1,000 unsent replies to pings and settings.
+ * The options for an HTTP/2 session. They set no limit on the session's internal buffers, because
+ * Node.js already bounds those. Node.js stops reading while a write is blocked, and processes one
+ * block of headers at a time. It also closes a session once 1,000 replies to PING and SETTINGS
+ * frames are waiting to be sent.
  */
 function http2Options(budgetBytes: number): ServerOptions {
   // The most streams that one connection can have: as many calls as fit in the memory budget.
@@ -116,8 +117,9 @@ export class HttpServers {
     const openSessionNow = repairAuthority(stream, connection.callsMax, (transport) => {
       if (transport !== stream) connection.account.charge("connections", AUTHORITY_RELAY_BYTES);
       this.#openSession(connection, transport);
-      // Delay the drain: the session reads an already received request only in the next tick, and
-      // draining now would refuse it.
+      // A graceful shutdown was requested before the session opened. Delay the shutdown, because
+      // the session needs another tick to read a request that has already arrived. Shutting down
+      // now would refuse that request.
       if (isDraining) setImmediate(() => connection.drain());
     });
   }
@@ -160,7 +162,7 @@ export class HttpServers {
       }
     });
     connection.drain = () => session.close();
-    // Unlike `close`, this writes GOAWAY at once.
+    // `session.destroy()` writes the GOAWAY frame at once, whereas `session.close()` does not.
     connection.sendGoaway = () => session.destroy();
   }
 
@@ -212,8 +214,9 @@ interface Http1Client {
 }
 
 /**
- * Charges the memory budget for a request that started no API call: it asked for a status page, or
- * was refused. Its body is discarded.
+ * An API call accounts for its own memory, but some requests start no call: they ask for a status
+ * page, or are refused. This counts such a request against the memory budget until its response
+ * closes, and discards its body.
  */
 function chargeRequestWithoutCall(
   { headers, input, output }: Pick<Exchange, "headers" | "input" | "output">,

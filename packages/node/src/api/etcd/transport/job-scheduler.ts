@@ -2,8 +2,9 @@ import { FairQueue } from "@quorate/wire/net";
 import type { Clock } from "../../../ports/clock.ts";
 
 /**
- * The maximum number of job steps in each phase of an event loop iteration. The time limit alone is
- * not enough: the promise callbacks that a step schedules run later, so their time is not measured.
+ * The most job steps that may run in one phase. {@link JobScheduler} runs jobs in two time-limited
+ * phases per event loop iteration. The time limit alone is not enough: the promise callbacks that a
+ * step schedules run later, so their time is not measured.
  */
 const STEPS_PER_PHASE_MAX = 512;
 
@@ -27,7 +28,10 @@ export type JobQueue = Set<Job>;
 export class JobScheduler {
   /** Counts the iterations in which there was work. */
   iteration = 0;
-  /** The number of HTTP frames that Node.js has parsed in this iteration. See {@link noteFrames}. */
+  /**
+   * The number of HTTP frames that Node.js has parsed in this iteration, on all connections. It is
+   * used to detect a flood of frames. {@link noteFrames} adds to it.
+   */
   framesThisIteration = 0;
   readonly #clock: Clock;
   readonly #phaseMs: number;

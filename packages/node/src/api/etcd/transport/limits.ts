@@ -33,7 +33,10 @@ export const CALLS_MAX: number = LIMITS.openCalls.value;
  * enabled.
  */
 export const ANONYMOUS_CALLS_MAX: number = LIMITS.anonymousCalls.value;
-/** HTTP/1.1 requests that a client may send ahead of their replies. */
+/**
+ * The maximum number of pipelined HTTP/1.1 requests, which a client sends without waiting for
+ * earlier replies.
+ */
 export const PIPELINED_REQUESTS_MAX = 32;
 
 /**
@@ -56,7 +59,7 @@ export const FLOW_CONTROL_WINDOWS = {
    * large requests. Only during that time is the window charged to the memory budget.
    */
   wideBytes: (2 * MIB) as number,
-  /** The windows narrow again after this long without a large request. */
+  /** Each stream's window shrinks back to `narrowBytes` after this long without a large request. */
   idleMs: 10_000,
 } as const;
 
@@ -87,13 +90,13 @@ export const FRAME_LIMITS = {
   /** Opening a call counts as this many frames. */
   framesPerOpenedCall: 4,
   /**
-   * An authenticated connection's limit is this number times its maximum number of streams. That is
-   * enough to open all of them at once.
+   * An authenticated connection's frame limit is this number times its maximum number of streams.
+   * That limit lets the client open all of its streams at once.
    */
   perStream: 6,
   /**
-   * The limit for all unauthenticated connections together. Once it is exceeded, each may send only
-   * `perConnectionWhenOverloaded`.
+   * The frame limit for all unauthenticated connections together. Once this limit is exceeded, each
+   * of those connections may send only `perConnectionWhenOverloaded` frames.
    */
   unauthenticatedTotalMax: (12 * ANONYMOUS_CALLS_MAX) as number,
   perConnectionWhenOverloaded: 24,
@@ -112,7 +115,7 @@ export const OVERHEAD_LIMITS = {
    * counting the busiest one.
    */
   users: { maxBytes: (8 * MIB) as number, sharedMaxBytes: (64 * MIB) as number, pollMs: 200 },
-  /** All unauthenticated clients count as one user. */
+  /** The same limits for unauthenticated clients, which together count as one user. */
   strangers: { maxBytes: (128 * 1024) as number, sharedMaxBytes: (2 * MIB) as number, pollMs: 20 },
   /** The recent overhead, which `sharedMaxBytes` limits, decays with this half-life. */
   halfLifeMs: 500,

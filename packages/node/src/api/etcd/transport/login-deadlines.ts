@@ -2,15 +2,16 @@ import { LIMITS } from "@quorate/wire";
 import type { Clock, Timer } from "../../../ports/clock.ts";
 
 /**
- * How long before its login deadline a client is told to use a new connection. The notice lets the
- * client switch without a failed call.
+ * A connection that does not log in by a deadline is closed. This long before the deadline, the
+ * client is told to move to a new connection, so that closing the old one fails no call.
  */
 const RECONNECT_NOTICE_MS = 5000;
 /** A connection younger than this is not evicted in favor of a newer one. */
 const EVICTION_GRACE_MS = 1000;
 /**
- * The extended deadline for a login that is waiting for a busy node, since that delay is not the
- * client's fault.
+ * The longest that a connection may stay unauthenticated while the node is still working on its
+ * login. The normal deadline is extended in that case, because a busy node is not the client's
+ * fault.
  */
 const LOGIN_IN_PROGRESS_MAX_MS = 60_000;
 
@@ -25,11 +26,11 @@ export interface UnauthenticatedConnection {
    */
   readonly activity: "idle" | "open" | "served";
   /**
-   * Whether the connection is charged to the memory budget. The listener bounds the number of
-   * uncharged connections.
+   * Whether memory for this connection has been reserved in the node's memory budget. The listener
+   * separately limits the number of connections that have no reservation yet.
    */
   readonly isAdmitted: boolean;
-  /** Charges the connection to the memory budget. Returns false if the budget is full. */
+  /** Reserves memory for the connection. Returns false if the memory budget is full. */
   tryAdmit(): boolean;
   /** Closes the connection now, and tells the client which calls are safe to retry. */
   evict(): void;
@@ -81,9 +82,10 @@ export class LoginDeadlines {
   }
 
   /**
-   * Admits `connection` to the memory budget, and evicts others if necessary. Call this only once
-   * the client has started to use the connection. An evicted client reconnects at once, so if
-   * merely connecting could evict others, idle clients would evict each other endlessly.
+   * Reserves memory for `connection`, and evicts other unauthenticated connections to make room if
+   * necessary. Call this only once the client has started to use the connection. An evicted client
+   * reconnects at once, so if merely connecting could evict others, idle clients would evict each
+   * other endlessly.
    */
   admitOrEvictOthers(connection: UnauthenticatedConnection): boolean {
     while (!connection.tryAdmit()) if (!this.#evictIdlest(connection.hostName)) return false;
@@ -91,9 +93,9 @@ export class LoginDeadlines {
   }
 
   /**
-   * Evicts the oldest of the least active connections. It prefers connections from the host
-   * `hostName`, because that host may have reached its own memory limit. Returns false if all
-   * candidates are too new, or are being served.
+   * Evicts the oldest `idle` connection, or else the oldest `open` one. If the host `hostName` has
+   * connections with reserved memory, only those are candidates, because that host may have reached
+   * its own memory limit. Returns false if all candidates are too new, or are being served.
    */
   #evictIdlest(hostName: string): boolean {
     const graceCutoffMs = this.#clock.nowMs() - EVICTION_GRACE_MS;

@@ -21,8 +21,8 @@ export class OverheadMeter {
   readonly #socket: Pick<Socket, "bytesRead" | "bytesWritten">;
   #allowedBytes = 0;
   /**
-   * The part of the socket's `bytesRead` that is not new overhead: its value at the last check,
-   * plus the request body bytes since then.
+   * The socket's `bytesRead` at the last check, plus the request body bytes that have arrived
+   * since. Whatever the socket has read beyond this number is new overhead.
    */
   #countedBytes = 0;
   #lastCheckAtMs: number;
@@ -47,7 +47,7 @@ export class OverheadMeter {
   }
 
   /**
-   * Returns the bytes that the connection has sent beyond its allowance. Negative while credit
+   * Returns how many bytes of overhead the client has sent beyond its credit. Negative while credit
    * remains.
    */
   measureExcessBytes(nowMs: number): number {

@@ -1,5 +1,14 @@
 /*
  * Limits how many calls an HTTP/2 client may open, and how much data it may have in flight on each.
+ *
+ * Each call uses one HTTP/2 stream. A connection gets `callsMax` streams for ordinary calls.
+ * Streaming calls and waits for a lock are open-ended: they can last indefinitely, so they get
+ * extra streams.
+ *
+ * A stream's flow-control window limits its data in flight. Windows are normally small ("narrow")
+ * to save memory. They are temporarily made large ("wide") to speed up large requests. The memory
+ * for that is borrowed from the node's memory budget, which can take it back.
+ *
  * Both limits are set with SETTINGS frames, because node:http2 cannot resize the window of a single
  * stream, and always refills the connection's window.
  */
@@ -10,15 +19,13 @@ import type { Clock, Timer } from "../../../ports/clock.ts";
 import { FLOW_CONTROL_WINDOWS } from "./limits.ts";
 
 /**
- * Routine updates wait while this many SETTINGS frames are unacknowledged. That leaves a margin,
- * because Node.js ends a session with more than 10.
+ * While this many SETTINGS frames are unacknowledged, further frames are deferred, except those
+ * that narrow the windows. Node.js ends a session that has more than 10 unacknowledged frames.
  */
 const UNACKNOWLEDGED_SETTINGS_MAX = 4;
 /**
- * A connection may have `callsMax` ordinary calls open. Streaming calls and waits for a lock are
- * open-ended: they can occupy an HTTP/2 stream indefinitely, so they get extra streams. The extra
- * streams are adjusted only once the number of open-ended calls has changed by this fraction of
- * `callsMax`.
+ * The stream limit is updated only once the number of open-ended calls has changed by this fraction
+ * of `callsMax`.
  */
 const UPDATE_THRESHOLD_FRACTION = 1 / 8;
 /**
@@ -27,10 +34,7 @@ const UPDATE_THRESHOLD_FRACTION = 1 / 8;
  */
 const LOWER_STREAM_LIMIT_AFTER_MS = 10_000;
 
-/**
- * For each user, how many connections have wide windows. Flow-control windows are normally narrow,
- * to save memory, and are widened temporarily to speed up large requests.
- */
+/** For each user, how many connections have wide windows. */
 const wideConnectionCountByUser = new WeakMap<User, number>();
 
 interface WideWindows {
@@ -104,8 +108,8 @@ export class SessionLimits {
   }
 
   /**
-   * Call when a large request of `account` was granted its memory. Widens the windows if the user
-   * has plenty of memory left.
+   * Call when the budget has granted the memory for a large request. `account` tracks the memory
+   * use of the request's sender. Widens the windows if that user has plenty of memory left.
    */
   noteLargeRequest(account: Account): void {
     if (this.#wideWindows !== null) {
@@ -134,8 +138,8 @@ export class SessionLimits {
   }
 
   /**
-   * Call when a waiting request of `account` has buffered input. Narrows the windows if memory is
-   * low.
+   * Call when a request cannot be processed yet, so its incoming bytes are being buffered. Narrows
+   * the windows if `account` is low on memory.
    */
   noteBuffered(account: Account): void {
     if (this.#wideWindows !== null && isLowOnMemory(account)) this.narrowWindows();

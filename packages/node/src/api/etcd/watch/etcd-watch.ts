@@ -33,7 +33,7 @@ const SMALLEST_KEY: Uint8Array = Uint8Array.of(0);
 
 /** The events of one response. */
 export interface ResponseEvents {
-  /** Unless `fragment` is true, this response completes the client's events up to this revision. */
+  /** After this response, the client has all events up to this revision, unless `fragment` is true. */
   readonly revision: number;
   /** True if more fragments of this response follow. */
   readonly fragment: boolean;
@@ -69,20 +69,22 @@ export function toNativeWatch(
 }
 
 /**
- * One watch of a stream. The store returns a large revision in parts, and this class joins them.
- * etcd's clients resume after the last revision that they have seen, so a disconnect between parts
- * would lose events.
- * The watch never waits for memory while it holds events. If memory runs out during a revision, the
- * watch drops the events read so far, and reads on only to learn the revision's total size. Then it
- * waits for that much memory, and reads the revision again.
+ * One watch on an etcd Watch gRPC stream. The store returns the events of a large revision in
+ * parts, and this class joins them into one response. etcd's clients resume after the last revision
+ * that they have seen, so a disconnect between separate responses would lose events.
+ *
+ * Buffered events count against the node's memory budget. The watch never waits for memory while it
+ * holds events. If memory runs out during a revision, the watch drops the events read so far, and
+ * continues reading just to measure the revision's size. Then it waits for that much memory, and
+ * reads the revision again.
  */
 export class EtcdWatch {
   readonly id: WatchId;
   readonly source: RevocableWatch;
   readonly wantsProgress: boolean;
   /**
-   * Whether this watch has sent nothing in the current progress interval. The stream sets the flag
-   * when an interval begins, and sending a response clears it.
+   * Whether this watch has sent nothing in the current interval between progress notifications. The
+   * stream sets the flag when an interval begins, and sending a response clears it.
    */
   wasIdleThisInterval = true;
   /** The size of the events that the last {@link pull} read from the store. */
@@ -172,7 +174,7 @@ export class EtcdWatch {
   /**
    * Reads the next events from the store. Returns null if there is nothing to send yet, and
    * `noRoom` if the watch holds no events and must wait for {@link neededBytes} of memory. A
-   * refusal ends the watch.
+   * `Refusal` is an error for the client, and ends the watch.
    */
   pull(
     memory: EventMemory,

@@ -27,8 +27,9 @@ export interface MemoryWaitFailure {
 }
 
 /**
- * The memory that one stream has reserved from the node's budget for its next response. The stream
- * holds none while it waits for a reservation.
+ * The memory that one watch stream has reserved for its next response. The memory comes from the
+ * node's budget, which limits the total memory used for clients. While the stream waits for a
+ * reservation, it holds no memory.
  */
 export class EventMemory {
   readonly #account: Account;

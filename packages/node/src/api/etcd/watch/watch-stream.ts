@@ -26,11 +26,15 @@ import { PermissionCheck } from "../../../service/access/permission-check.ts";
 /** The watch id of a response that is not about one particular watch. */
 const NO_WATCH_ID = -1;
 /**
- * The reply scheduler limits the bytes sent per event loop turn, so other work is also counted in
- * bytes. Each `sendNext` call counts as this many, plus the size of the events that it reads.
+ * The reply scheduler limits the work per event loop iteration, and measures that work in bytes
+ * sent. Other work is therefore given a cost in bytes too. This is the fixed cost of one `sendNext`
+ * call. The size of the events that the call reads is added to it.
  */
 const STEP_COST_BYTES = 4096;
-/** Checking one watch for a progress request counts as this many bytes. */
+/**
+ * The cost, for the reply scheduler, of checking whether one watch is up to date for a progress
+ * request.
+ */
 const PROGRESS_CHECK_COST_BYTES = 16;
 /** With this many requests waiting, no more are read. */
 const QUEUED_REQUESTS_MAX = 16;
@@ -69,10 +73,11 @@ export interface WatchStreamOptions {
 }
 
 /**
- * Serves one gRPC stream of etcd's Watch method, which may carry many watches. For backpressure, it
- * works in steps: each serves one request or reads one watch's events from the store. A step runs
- * only once the client has read the previous responses and the memory budget has room. A watch that
- * waits for its step keeps only its position, and buffers no events.
+ * Serves one gRPC stream of etcd's Watch method, which may carry many watches. For backpressure,
+ * the stream works in steps. Each step is one `sendNext` call, which serves one request or sends
+ * one watch's next events. A step runs only once the client has read the previous responses and the
+ * memory budget has room. Between steps, a watch keeps only its position in the store's history,
+ * and buffers no events.
  */
 export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
   readonly #options: WatchStreamOptions;
@@ -87,7 +92,10 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
   /** The permission check of the first queued request. */
   readonly #permissionCheck: PermissionCheck;
   #isCatchingUp = false;
-  /** The lowest revision that can answer the pending progress request. Null if there is none. */
+  /**
+   * The revision that the store must reach before the pending progress request is answered. Null if
+   * no progress request is pending.
+   */
   #minProgressRevision: number | null = null;
   #progressTimer: Timer | null = null;
   #idleProgressTimer: Timer;
@@ -174,8 +182,9 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
   }
 
   /**
-   * Whether the permission check must wait for this node to catch up. A denial is not handled here:
-   * the service checks again when the watch is opened.
+   * Whether the permission check must wait for this node to apply the latest log entries, which may
+   * grant the permission. A denial is not handled here: the service checks again when the watch is
+   * opened.
    */
   #awaitsPermissionCheck(request: WatchCreateRequest): boolean {
     return (
@@ -219,8 +228,8 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
   }
 
   /**
-   * Ends the whole stream if the refusal is temporary. Clients give up a cancelled watch for good,
-   * but reopen an unavailable stream, possibly at another node.
+   * Ends the whole stream with `Unavailable` if the refusal is temporary. Clients never retry a
+   * cancelled watch, but they do reopen an unavailable stream, possibly on another node.
    */
   #endStreamIfTemporary(refusal: Refusal): boolean {
     if (refusal.code !== "behind" && refusal.code !== "notUpgraded") return false;

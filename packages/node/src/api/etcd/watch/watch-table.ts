@@ -10,7 +10,7 @@ import type { RequestContext } from "../../../service/request-context.ts";
 import type { Watcher, WatchSink } from "../../../service/watch/watch-hub.ts";
 import { EtcdWatch, toNativeWatch } from "./etcd-watch.ts";
 
-/** The memory of a watch, excluding its keys, as measured on Node.js 26. */
+/** The memory that one watch uses, excluding its keys, as measured on Node.js 26. */
 const WATCH_OVERHEAD_BYTES = 2304;
 
 /** The number of open watches on one connection. All of the connection's streams share this counter. */
@@ -43,8 +43,9 @@ export class WatchTable implements WatchSink {
   readonly #options: WatchTableOptions;
   readonly #watches = new Map<WatchId, EtcdWatch>();
   /**
-   * The same watches, by their request id in Quorate's native protocol. The etcd watch id cannot
-   * serve as the request id, because watch ids have a wider range.
+   * The same watches, by request id. Each etcd watch wraps a watch of Quorate's native protocol,
+   * which is identified by a request id. The etcd watch id cannot be reused for that, because not
+   * every watch id is a valid request id.
    */
   readonly #watchesByRequestId = new Map<number, EtcdWatch>();
   #nextRequestId = 0;
@@ -73,7 +74,10 @@ export class WatchTable implements WatchSink {
     return this.#watches.values();
   }
 
-  /** The id that `request` gets, if it is accepted. */
+  /**
+   * The watch id for `request`: the id that the client chose, or the next free id if the client
+   * sent 0.
+   */
   idFor({ watchId }: WatchCreateRequest): WatchId {
     if (watchId !== 0) return watchId;
     while (this.#watches.has(this.#nextWatchId)) this.#nextWatchId += 1;

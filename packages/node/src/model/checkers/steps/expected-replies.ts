@@ -13,7 +13,10 @@ import { requireRule } from "./step.ts";
 export type ExpectedReply = {
   readonly to: NodeId;
   readonly term: Term;
-  /** The reply is required. Otherwise it may be omitted, or superseded by a later one. */
+  /**
+   * Whether the node must send this reply. If false, the node may omit the reply, or send a later
+   * reply instead.
+   */
   readonly isRequired: boolean;
 } & (
   | { readonly type: "RequestVoteReply"; readonly voteGranted: boolean }
@@ -26,6 +29,7 @@ export type ExpectedReply = {
       readonly type: "AppendEntriesReply";
       readonly success: boolean;
       readonly prevLogIndex: LogIndex;
+      /** The number of the leader's heartbeat round, copied from the request. */
       readonly round: number;
       readonly matchIndex: LogIndex;
       /**
@@ -34,7 +38,10 @@ export type ExpectedReply = {
        */
       readonly throttledMatchIndex?: LogIndex;
       readonly conflictTerm: Term | null;
-      /** The highest index that the conflict hint may have. */
+      /**
+       * The highest `conflictIndex` that the reply may have. In a rejection, that index tells the
+       * leader where to retry.
+       */
       readonly conflictIndexMax: LogIndex;
     }
   | {
@@ -55,9 +62,11 @@ const REPLY_TYPES: ReadonlySet<RaftMessage["type"]> = new Set<ExpectedReply["typ
 
 /**
  * Checks the Raft replies of one node's process. Every reply sent must be expected, and no required
- * reply may be omitted. Some replies must wait for a disk write, and the Raft core outputs them
- * together with the batch to be written. So the check for missing replies runs whenever the core
- * outputs a batch.
+ * reply may be omitted.
+ *
+ * The Raft core outputs its disk writes in batches. Some replies must wait for a disk write, and
+ * the core outputs those replies together with the batch. So the check for missing replies runs
+ * whenever the core outputs a batch.
  */
 export class ExpectedReplies {
   readonly #node: NodeId;
@@ -85,9 +94,9 @@ export class ExpectedReplies {
   }
 
   /**
-   * Call when the entries from `index` onward are truncated. Those that were not yet in a write
-   * batch will never reach the disk, so they must not be acknowledged (Raft Figure 2, AppendEntries
-   * 3).
+   * Call when the entries from `index` onward are truncated (Raft paper, Figure 2, AppendEntries
+   * receiver rule 3). Truncated entries that were not yet in a write batch will never reach the
+   * disk, so the node must not acknowledge them.
    */
   logTruncated(index: LogIndex): void {
     this.#expected = this.#expected.filter((reply) => {
@@ -97,12 +106,13 @@ export class ExpectedReplies {
     this.#lastBatchedIndex = Math.min(this.#lastBatchedIndex, index - 1);
   }
 
-  /** A snapshot that ends at `index` replaces the whole log (Raft §7). */
+  /** Call when a snapshot that ends at `index` replaces the whole log (Raft §7). */
   snapshotInstalled(index: LogIndex): void {
     this.logTruncated(1);
     this.#lastBatchedIndex = index;
   }
 
+  /** Call with each output of the Raft core. Checks the replies in that output. */
   outputTaken({ messages, messagesAfterPersist, persist }: Output): void {
     for (const { to, message } of messages) this.#checkSentReply(to, message);
     for (const envelope of messagesAfterPersist) {
@@ -113,7 +123,7 @@ export class ExpectedReplies {
     }
     if (persist === null) return;
     this.#lastBatchedIndex = persist.entries.at(-1)?.index ?? this.#lastBatchedIndex;
-    // Every reply that waited for this batch must be released with it.
+    // The output includes a write batch, so the core must have output every required reply by now.
     const missingReply = this.#expected.find((reply) => this.#isRequired(reply));
     requireRule(
       missingReply === undefined,

@@ -9,19 +9,27 @@ import { requireRule } from "./step.ts";
 interface LeaderRead {
   readonly from: NodeId;
   readonly id: RequestId;
-  /** The heartbeat round that a quorum must acknowledge: one sent after the request. */
+  /**
+   * The leader numbers its rounds of heartbeats. This is the first round sent after the request. A
+   * quorum must acknowledge this round or a later one.
+   */
   readonly requiredRound: number;
   /** The commit index at the time of the request. The read index must not be lower. */
   readonly minReadIndex: LogIndex;
-  /** The leadership period in which the read began. Each change of leader or term starts a new one. */
+  /**
+   * The leadership period in which the read began. A period lasts until the leader or the term
+   * changes, and periods are numbered consecutively.
+   */
   readonly leadershipPeriod: number;
   isConfirmed: boolean;
 }
 
 /**
- * Checks the reads of one process (Diss. §6.4). Each read completes exactly once. Pending reads are
- * aborted as soon as the leader or the term changes. A leader serves a read only after a quorum has
- * acknowledged a heartbeat round that began after the request.
+ * Checks that one server process follows the ReadIndex protocol (Raft dissertation §6.4):
+ * - Each read completes exactly once.
+ * - Pending reads are aborted as soon as the leader or the term changes.
+ * - A leader serves a read only after a quorum has acknowledged a heartbeat round that began after
+ * the request.
  */
 export class ReadRules {
   readonly #nodeId: NodeId;
@@ -59,6 +67,10 @@ export class ReadRules {
     if (term === view.currentTerm) this.#addLeaderRead(from, requestId, view);
   }
 
+  /**
+   * Call when the server's Raft state has changed. Starts a new leadership period if the leader or
+   * the term has changed.
+   */
   viewChanged(before: RaftView, after: RaftView): void {
     // A leader that has lost contact with a majority reports no `leaderId`, but its leadership
     // period continues.
@@ -93,6 +105,7 @@ export class ReadRules {
     }
   }
 
+  /** Call with each output of the Raft core. Checks the reads that the output serves or aborts. */
   outputTaken({ messages, readStates, abortedReads }: Output): void {
     for (const { requestId, readIndex } of readStates) {
       this.#completePendingRead(requestId);

@@ -13,7 +13,10 @@ import type { Step, PendingStep, ClusterKnowledge, TermAt } from "./step.ts";
 import { requireRule } from "./step.ts";
 import { entrySizeBytes, UNAPPLIED_MAX_BYTES } from "../../../raft/index.ts";
 
-/** Whether `from` is the leader that this server follows from now on (Raft §5.2). */
+/**
+ * Whether this server must accept `from` as its leader, on receiving a message with this `term`
+ * (Raft §5.2). `before` is the server's state before it handles the message.
+ */
 export function followsSender(
   { before }: PendingStep,
   from: NodeId,
@@ -40,9 +43,10 @@ export function expectedAppendEntriesReply(
   const baseReply = { type: "AppendEntriesReply", to: from, prevLogIndex, round } as const;
   const refusal = { ...baseReply, success: false, matchIndex: 0, isRequired: true };
   if (request.term < before.currentTerm) {
-    // The request is stale, and the reply carries the newer term. The sender may have become the
-    // leader of that term meanwhile, and could mistake the reply for a current rejection. Omitting
-    // the conflict hint marks it as the reply to a stale request.
+    // The request is from an earlier term, but the reply carries the current term. The sender may
+    // have become the leader of the current term meanwhile, and could think that one of its new
+    // requests was rejected. To prevent that, the reply omits the conflict hint (the index from
+    // which the leader should retry).
     return { ...refusal, term: before.currentTerm, conflictTerm: null, conflictIndexMax: 0 };
   }
   if (!followsSender(step, from, request)) return null;
@@ -162,7 +166,10 @@ export function checkChunkReplyStep(step: Step, from: NodeId, reply: InstallSnap
   if (reply.term < currentTerm || isForChunkOfEarlierTerm) checkReplyIgnored(step, from);
 }
 
-/** A reply to a request from an earlier term does not count as contact with the follower (§6.2). */
+/**
+ * Checks that the leader ignored a reply to a request from an earlier term. Such a reply must not
+ * even count as contact with the follower (Raft dissertation §6.2).
+ */
 function checkReplyIgnored({ node, before, after }: Step, from: NodeId): void {
   const peerBefore = peerOf(before, from);
   if (peerBefore === null) return;
@@ -175,12 +182,19 @@ function checkReplyIgnored({ node, before, after }: Step, from: NodeId): void {
   );
 }
 
-/** A rejection without a hint means that the request was sent in an earlier term. */
+/**
+ * Whether the reply answers a request from an earlier term. A follower signals that by rejecting
+ * the request without a conflict hint.
+ */
 export function isForEarlierTerm({ success, conflictIndex }: AppendEntriesReply): boolean {
   return !success && conflictIndex === 0;
 }
 
-/** When a follower's process exits, the leader probes again and expects no replies in flight. */
+/**
+ * Checks that the leader resets replication to a follower whose process has exited: the follower
+ * returns to the `probe` state, with no messages in flight. The check is skipped with
+ * `plainElections`, a mode in which failures are detected only by timeouts, as in the Raft paper.
+ */
 export function checkPeerDown({ node, config, before, after }: Step, id: NodeId): void {
   if (config.plainElections === true) return;
   if (peerOf(before, id) === null || after.role !== "leader") return;
@@ -251,7 +265,10 @@ function isForCurrentLeader(view: RaftView, reply: AppendEntriesReply): boolean 
   return reply.round <= round && prevLogIndex <= lastLogIndex && matchIndex <= lastLogIndex;
 }
 
-/** Whether the reply rejects the latest request, and so has a usable hint. */
+/**
+ * Whether the leader must act on the conflict hint in this rejection. False if the rejection is out
+ * of date, or if the follower is being sent a snapshot.
+ */
 function hasUsableHint(view: RaftView, peer: PeerView, reply: AppendEntriesReply): boolean {
   const { state, nextIndex, matchIndex } = peer;
   if (!isForCurrentLeader(view, reply)) return false;

@@ -69,8 +69,8 @@ function baseReply(
 type ChunkReply = Extract<ExpectedReply, { type: "InstallSnapshotReply" }>;
 
 /**
- * Checks that a node stores snapshot chunks only if its log lacks the snapshot's entries (Raft
- * Figure 13).
+ * Tracks the received snapshot chunks that a node is allowed to store. A node may store a chunk
+ * only if its log lacks the snapshot's entries (Raft Figure 13).
  */
 export class ExpectedChunks {
   readonly #node: string;

@@ -51,16 +51,19 @@ const PERSISTED: StepInput = { kind: "persisted" };
 
 export interface StepMonitorOptions {
   readonly config: RaftConfig;
+  /** Facts about the whole cluster that no single server knows. */
   readonly world: ClusterKnowledge;
   /** The read ids that this server has used, across restarts. */
   readonly usedReadIds: Set<RequestId>;
 }
 
 /**
- * Observes one Raft core from outside, and checks each step (the handling of one input) against an
- * independent implementation of Raft Figures 2 and 13 and §§5-9. The check needs a `RaftView` of
- * the state after the step. To avoid building an extra view, the check is deferred until the next
- * step begins, or until the caller passes a view to `updateViewAndCheckStep`.
+ * Wraps the methods of one Raft core, and checks each step (the handling of one input) against an
+ * independent implementation of the Raft paper's Figures 2 and 13 and §§5-9.
+ *
+ * The check needs a view (`RaftView`), which is a copy of the core's state, from after the step. To
+ * save a copy, the check waits until a view is needed anyway: when the next step begins, or when
+ * the caller passes one to `updateViewAndCheckStep`.
  */
 export class StepMonitor {
   world: ClusterKnowledge;
@@ -98,8 +101,9 @@ export class StepMonitor {
 
   /**
    * Whether this server must still refuse to vote, because less than an election timeout has passed
-   * since it started or heard from a leader. Meaningful only with lease reads. Without them, a
-   * server may vote as soon as it no longer knows of a leader (Diss. §4.2.3, §6.4.1).
+   * since it started or heard from a leader. This rule applies only if lease reads are enabled,
+   * since the leader's lease relies on it. Otherwise a server may vote as soon as it no longer
+   * knows of a leader (Raft dissertation §4.2.3, §6.4.1).
    */
   get withholdsVote(): boolean {
     return this.#leaderSilenceTicks < this.#config.electionTicks;
@@ -147,8 +151,8 @@ export class StepMonitor {
         try {
           receive(from, message);
         } catch (error) {
-          // A server that throws ContradictionError stops in the middle of the step, so there is no
-          // result to check.
+          // The core throws ContradictionError if the leader lacks entries that this server knows
+          // to be committed. The step is then unfinished, so there is no result to check.
           this.#pendingStep = null;
           throw error;
         }
@@ -169,8 +173,9 @@ export class StepMonitor {
         persisted(sequence);
       },
       snapshotTaken: (index, keepsTrailing) => {
-        // `checkSnapshotTakenStep` checks how many entries stay in the log after a snapshot. A byte
-        // limit can reduce that number, so check only while the log is well below the limit.
+        // After a snapshot, the log keeps some of the covered entries for slow followers, and
+        // `checkSnapshotTakenStep` checks their number. `TRAILING_ENTRIES_MAX_BYTES` can reduce
+        // that number, so run the check only while the log is well below that size.
         const isLogSmall =
           core.bytesAfter(core.view().firstLogIndex) < TRAILING_ENTRIES_MAX_BYTES / 2;
         this.#beginStep(

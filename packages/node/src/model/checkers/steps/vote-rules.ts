@@ -7,8 +7,11 @@ import { requireRule } from "./step.ts";
 
 /**
  * The expected reply to RequestVote (Raft Figure 2, §5.2, §5.4.1), or null if the request is
- * ignored (§6). A server may vote even if its own configuration does not list it as a voter, since
- * it may have been promoted without knowing.
+ * ignored (§6). A node may vote even if its own configuration does not list it as a voter, since it
+ * may have been promoted without knowing.
+ *
+ * `leaderSilenceTicks` is the time since the node last heard from a leader. `config.plainElections`
+ * turns off PreVote and CheckQuorum.
  */
 export function expectedVote(
   { before, config }: PendingStep,
@@ -81,8 +84,8 @@ export function checkVoteStep(
   );
   // A candidate or leader that becomes a follower in a later term restarts its election timer.
   if (before.role !== "follower" && after.currentTerm > before.currentTerm) return;
-  // If the election timeout was shortened because the leader's process exited, a later term
-  // restores its normal length.
+  // A follower shortens its election timeout when it learns that the leader's process has exited.
+  // When the follower enters a later term, the timeout returns to its normal length.
   const isTimeoutRestored =
     after.currentTerm > before.currentTerm && before.electionTimeoutTicks < config.electionTicks;
   requireRule(
@@ -104,8 +107,8 @@ export function checkPreVoteStep({ node, before, after }: Step, { candidateId }:
 }
 
 /**
- * Checks that a node ignores a reply to an earlier pre-vote, that is, a pre-vote for any term but
- * the node's next (Diss. §9.6).
+ * Checks that a node ignores an outdated PreVote reply. A reply is outdated unless the pre-vote was
+ * for the node's current term plus one (Diss. §9.6).
  */
 export function checkPreVoteReplyStep({ node, before, after }: Step, reply: PreVoteReply): void {
   if (reply.term > before.currentTerm || reply.preVoteTerm === before.currentTerm + 1) return;
@@ -121,8 +124,8 @@ export function checkPreVoteReplyStep({ node, before, after }: Step, reply: PreV
 
 /**
  * Checks that a new leader got votes from a quorum of the configuration that it campaigned with
- * (Raft §5.2, §6). The leader's vote for itself is taken for granted: the checker learns of votes
- * from messages, and the only voter of a cluster sends none.
+ * (Raft §5.2, §6). The leader is assumed to have voted for itself. The checker sees votes only in
+ * messages, and a cluster's sole voter elects itself without sending any.
  */
 export function checkElected({ node, before, after }: Step, world: ClusterKnowledge): void {
   if (before.role === "leader" || after.role !== "leader") return;

@@ -1,4 +1,4 @@
-/* Sends changes of users and roles, and translates their errors to etcd's. */
+/* Submits changes to users and roles, and translates the store's errors into etcd errors. */
 import type { AccessChange } from "@quorate/wire";
 import { isAccessName } from "@quorate/wire";
 import type { HeaderResponse } from "@quorate/wire/etcd";

@@ -13,6 +13,10 @@ import {
   requireRoot,
 } from "./changes.ts";
 
+/**
+ * Reads the users and roles. Root sees all of them. Any other user sees only itself and its own
+ * roles.
+ */
 const READ_ACCESS_REQUEST = { type: "ReadAccess", requestId: 0 } as const;
 
 /** Indexed by the permission type's number in etcd's API. */
@@ -108,7 +112,7 @@ export function roleHandlers(backend: Backend): Handlers<RoleMethod> {
     RoleList: async (_request, call) => {
       await requireRoot(backend, call);
       const { users, roles } = await backend.send(READ_ACCESS_REQUEST, call);
-      // A built-in role is listed once somebody has it.
+      // A built-in role is listed only if it is granted to some user.
       const names = new Set([
         ...roles.map(({ name }) => name),
         ...users.flatMap((user) => user.roles),

@@ -1,4 +1,4 @@
-/* The Maintenance service. */
+/* Implements etcd's Maintenance service: status, alarms, hashes, snapshots and leadership transfer. */
 import type { NodeStatus } from "@quorate/wire";
 import { BackupPadder } from "@quorate/wire/backup";
 import type { AlarmMember } from "@quorate/wire/etcd";
@@ -16,9 +16,9 @@ import { memberWithEtcdId, readStatus } from "./members.ts";
 import { hashKeys } from "./hash-kv.ts";
 
 /**
- * Permissions are defined for the requests of Quorate's own protocol, not for etcd's methods. To
- * require the role `operator` or `monitor`, a handler therefore asks whether the caller may send
- * one of these two requests.
+ * Sample requests for permission checks. Permissions are defined for the requests of Quorate's own
+ * protocol, not for etcd's methods. So to require the role `operator` or `monitor`, a handler
+ * checks whether the caller may send a request that needs that role.
  */
 const OPERATOR_REQUEST = { type: "MoveLeader", requestId: 0, target: null } as const;
 const MONITOR_REQUEST = { type: "Measure", requestId: 0, durationMs: 0 } as const;

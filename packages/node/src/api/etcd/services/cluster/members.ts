@@ -85,7 +85,7 @@ function headerWithoutRevision(backend: Backend): ResponseHeader {
   return backend.header(0);
 }
 
-/** This node's status, as far as the caller may see it. */
+/** Returns this node's status, without the parts that the caller has no permission to see. */
 export async function readStatus(backend: Backend, call: Call): Promise<NodeStatus> {
   return (await backend.send(STATUS_REQUEST, call)).status;
 }
@@ -116,7 +116,7 @@ async function authorizeChangeAndReadStatus(backend: Backend, call: Call): Promi
   return await readStatus(backend, call);
 }
 
-/** Returns the members afterwards. */
+/** Applies a membership change, and returns the resulting member list. */
 async function changeMembers(
   backend: Backend,
   call: Call,
@@ -153,7 +153,10 @@ function parsePeerUrls(urls: readonly string[]): { name: string | undefined; add
   throw etcdError(Code.invalidArgument, "given member URLs are invalid");
 }
 
-/** Sorted by id, as in etcd. All ids have the same length. */
+/**
+ * Lists the members sorted by id, as etcd does. The ids are hex strings of equal length, so string
+ * order equals numeric order.
+ */
 function listMembers(status: NodeStatus): Member[] {
   const members = status.members.map((member) => toEtcdMember(status, member));
   return members.sort((a, b) => ((a.id ?? "") < (b.id ?? "") ? -1 : 1));

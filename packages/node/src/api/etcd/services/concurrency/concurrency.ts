@@ -1,6 +1,7 @@
 /*
- * The Lock and Election services. They use the same keys as the client-side locks and elections of
- * etcd's libraries.
+ * etcd's Lock and Election services. Each contender writes a key `NAME/LEASE_ID`. These keys form a
+ * queue, and the oldest key holds the lock or wins the election. etcd's client libraries use the
+ * same keys. In this file, "leader" means the winner of such an election, not the Raft leader.
  */
 import type { KeyRecord, Operation, TxnReply } from "@quorate/wire";
 import type * as etcd from "@quorate/wire/etcd";
@@ -115,8 +116,9 @@ function requireLeaderKey({ leader }: etcd.ResignRequest): etcd.LeaderKey {
 type SendLeaderRecord = (kv: KeyRecord, revision: number) => Promise<void>;
 
 /**
- * Creates the function that sends leader records to one observer. Thousands of observers may need
- * the same large value, so each send waits for the scheduler, for a writable stream and for memory.
+ * Creates the function that sends the leader's key and value to one observer. Thousands of
+ * observers may need the same large value. So each send waits until the scheduler gives it a turn,
+ * the stream is writable, and the node's memory budget has room.
  */
 function createSender(
   responses: ResponseStream<etcd.LeaderResponse>,

@@ -7,7 +7,9 @@ import type { Call } from "../../rpc.ts";
 import type { Sender } from "../../sending/sender.ts";
 
 export interface KeyChangesOptions {
+  /** The node's components, such as its request service and its clock. */
   readonly parts: NodeParts;
+  /** Sends requests on behalf of the etcd client. Used here for that client's identity. */
   readonly sender: Sender;
   readonly call: Call;
   readonly ranges: readonly KeyRange[];
@@ -16,8 +18,8 @@ export interface KeyChangesOptions {
 }
 
 /**
- * Watches key ranges on behalf of an etcd lock or election call, which awaits their changes with
- * `next()`.
+ * Lets the handler of an etcd lock or election call wait for keys to change. It watches the given
+ * key ranges, and `next()` returns the changes.
  */
 export class KeyChanges {
   readonly #options: KeyChangesOptions;
@@ -50,10 +52,11 @@ export class KeyChanges {
   }
 
   /**
-   * Waits for the next events. Resolves to null if some have been compacted: the keys must then be
-   * read again.
+   * Waits for the next events. Resolves to null if events were lost to compaction, in which case
+   * the keys must be read again.
    *
-   * @throws EtcdError if the call has ended, or its caller may no longer read the keys.
+   * @throws EtcdError if the etcd call has ended, or the client has lost permission to read the
+   * keys.
    */
   async next(): Promise<readonly WatchEvent[] | null> {
     const { parts, sender, call } = this.#options;

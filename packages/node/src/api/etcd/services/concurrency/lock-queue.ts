@@ -19,8 +19,8 @@ import { grant } from "../lease.ts";
 import { KeyChanges } from "./key-changes.ts";
 
 /**
- * If a lock contender supplies no lease, it is granted one with this TTL. That lease is never
- * renewed.
+ * A contender is a client that wants to hold a lock or win an election. If a contender supplies no
+ * lease, it is granted one with this TTL. That lease is never renewed.
  */
 const DEFAULT_TTL_S = 60;
 /** As a range end, an empty array selects only the start key. */
@@ -33,7 +33,7 @@ export interface Ticket {
   readonly lease: LeaseId;
   readonly createRevision: number;
   readonly modRevision: number;
-  /** Whether the key was created by this call. */
+  /** Whether the current gRPC call created the key. False if the key already existed. */
   readonly isNew: boolean;
 }
 
@@ -77,8 +77,9 @@ export class LockQueue {
     let deletesKeyOnFailure = ticket.isNew;
     try {
       // The callback runs if an older key is ahead of ours. Our key then does not hold the lock, so
-      // it is safe to delete on failure even if it existed before. The exception is a call that has
-      // already ended: the client may have retried, and the retry uses the same key.
+      // it is safe to delete on failure even if it existed before. But if the gRPC call has already
+      // ended, a key that existed before is kept: the client may have retried the call, and the
+      // retry uses the same key.
       const revision = await this.#awaitTurn(
         ticket,
         () => void (deletesKeyOnFailure ||= !call.isEnded),
@@ -118,11 +119,12 @@ export class LockQueue {
   }
 
   /**
-   * Joins the queue by writing the contender's key. Unlike etcd, it rewrites a key that already
-   * exists. The key keeps its place in the queue, but gets a new modRevision.
-   * This guards against an earlier call with the same lease, perhaps at another node, whose
-   * `#withdraw` is still under way. That deletion requires the old modRevision, so it now has no
-   * effect.
+   * Joins the queue by writing the contender's key. Unlike etcd, this method rewrites a key that
+   * already exists. The key keeps its place in the queue, but gets a new modRevision.
+   *
+   * The reason: an earlier call with the same lease, perhaps at another node, may have failed and
+   * still be trying to delete the key (`#withdraw`). That delete is conditional on the old
+   * modRevision, so after the rewrite it has no effect.
    */
   async #join(lease: LeaseId, value: Uint8Array): Promise<Ticket> {
     const key = Buffer.concat([this.#prefix, Buffer.from(leaseNumber(lease).toString(16))]);
@@ -139,9 +141,10 @@ export class LockQueue {
       operand: 0,
     } as const;
     // The transaction that creates the key is retried until its outcome is known, even after the
-    // call ends. Otherwise we could not tell whether there is a key to withdraw. A retry may be
-    // applied late, but only if the key does not exist, so it cannot overwrite a value that the
-    // client has since set with Proclaim.
+    // gRPC call ends. Otherwise we could not tell whether there is a key to delete. A retry may be
+    // applied late, but it writes only if the key does not exist. So it cannot overwrite a value
+    // that the client has since set with Proclaim (etcd's RPC that updates an election leader's
+    // value).
     const untilOutcomeKnown: CallDeadline = {
       ...NO_DEADLINE_OR_CANCEL,
       needsOutcome: true,
@@ -169,8 +172,8 @@ export class LockQueue {
   }
 
   /**
-   * Waits until the ticket's key is the oldest. Watches only that key and its predecessor, so a
-   * handover wakes one waiter.
+   * Waits until the ticket's key is the oldest. Watches only that key and the key just ahead of it,
+   * so releasing the lock wakes only one waiter.
    */
   async #awaitTurn(ticket: Ticket, onWait: () => void): Promise<number> {
     const { key, createRevision } = ticket;

@@ -1,4 +1,7 @@
-/* Evaluates the compares of a transaction that is served as a read. */
+/*
+ * A transaction whose chosen branch only reads can be answered without a Raft log entry. This file
+ * evaluates a transaction's conditions (`compare`) to find out which branch it takes.
+ */
 import type { KeyRange, RangeSelection, Transaction } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
 import { UNCHARGED_FULL_SCANS } from "../../../../kv/transaction/transaction-limits.ts";
@@ -7,8 +10,9 @@ import type { Steps } from "../../../../ports/work.ts";
 import { writesIn } from "../../../../kv/transaction/transaction-size.ts";
 
 /**
- * The branch that a transaction takes, with one step per operation. A step is either a nested
- * transaction's branch, or an index into the `ranges` that {@link chooseBranch} collects.
+ * The branch that a transaction takes. `steps` has one item per operation. For a nested
+ * transaction, the item is the branch that it takes. For a range read, the item is an index into
+ * the `ranges` array that {@link chooseBranch} fills.
  */
 export interface Branch {
   readonly succeeded: boolean;
@@ -16,18 +20,20 @@ export interface Branch {
 }
 
 /**
- * How much work compares may do, on top of scanning the whole store `UNCHARGED_FULL_SCANS` times. A
- * transaction that is applied through the log gets a margin of `LIMITS.rescannedKeys`. The margin
- * here is larger, because the work counter used here (`view.effort`) also counts deleted keys and
- * seeks. An equal margin could stop a transaction that the write path would accept.
+ * A transaction that goes through the Raft log may scan the whole store `UNCHARGED_FULL_SCANS`
+ * times, plus a margin of `LIMITS.rescannedKeys` keys. This constant is the corresponding margin
+ * for {@link chooseBranch}. It is larger, because that function's measure of scanning
+ * (`view.effort`) also counts deleted keys and seeks. With an equal margin, the function could give
+ * up on a transaction that would be accepted through the log.
  */
 const SCAN_WORK_MARGIN = 4 * LIMITS.rescannedKeys.value;
 
 /**
- * Evaluates the compares, and appends the chosen branch's ranges to `ranges`. Returns null if that
- * branch writes, or if the compares scan more than `maxScanWork`.
- * A read-only transaction has no scan limit. For any other, the limit is so high that the write
- * path would also reject a transaction that exceeds it.
+ * Evaluates the conditions, and appends the chosen branch's range reads to `ranges`. Returns null
+ * if that branch writes, or if the conditions scan more than `maxScanWork`.
+ *
+ * A read-only transaction has no scan limit. Any other transaction has a very high limit: one that
+ * exceeds it would also be rejected if it went through the Raft log.
  */
 export function* chooseBranch(
   view: RangeView,
@@ -63,7 +69,7 @@ export function onlyReads(transaction: Transaction): boolean {
   return puts + deletes === 0;
 }
 
-/** Whether the transaction's compares can choose a branch that does not write. */
+/** Whether the transaction's conditions can choose a branch that does not write. */
 export function hasReadOnlyBranch({ compare, success, failure }: Transaction): boolean {
   return (compare.length === 0 ? [success] : [success, failure]).some((branch) =>
     branch.every(

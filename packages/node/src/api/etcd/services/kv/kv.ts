@@ -125,9 +125,10 @@ export async function deleteRange(
 }
 
 /**
- * A delete that returns the deleted records. If the records are too large for a write's reply, the
- * delete is repeated without `prevKv`. The records are then read at the revision before the delete,
- * which `viewBeforeDelete` keeps readable.
+ * Deletes a range and returns the deleted records. The reply to a write has a size limit. If the
+ * records exceed it, the store refuses the delete, and the delete is sent again without `prevKv`.
+ * The records are then read separately, at the revision before the delete. A read view
+ * (`viewBeforeDelete`) is held open meanwhile, so that compaction cannot remove them.
  */
 async function deleteWithPrevKvs(
   backend: Backend,
@@ -194,9 +195,9 @@ async function txn(
 }
 
 /**
- * Sends a transaction through the Raft log. If it is refused as `tooLarge`, nothing was written, so
- * the transaction is tried again as a read. The read succeeds if the compares choose a branch that
- * does not write.
+ * Sends a transaction through the Raft log. If the transaction is refused as `tooLarge`, nothing
+ * was written, and it is retried as a read, which can send a larger reply. The read succeeds if the
+ * compares choose a branch that does not write.
  */
 async function sendTxnWithReadFallback(
   backend: Backend,
@@ -212,8 +213,9 @@ async function sendTxnWithReadFallback(
       return { header: backend.header(revision), succeeded: answer.succeeded, responses };
     } catch (error) {
       if (!wasTooLarge(error) || !hasReadOnlyBranch(transaction)) throw error;
-      // `tooLarge` may come from validation, which stops at an overlong key and can miss other
-      // errors. Only a valid transaction is tried as a read.
+      // Only a valid transaction may be retried as a read, so validate it here. The `tooLarge`
+      // error may have been caused by a key that is too long. In that case the earlier validation
+      // stopped at that key, and may have missed other errors.
       if (checkTransaction(transaction, backend.parts.service.maxTxnOps) !== null) throw error;
       const context = { sender: backend.senderOf(call), call, isSerializable: false };
       const response = await reads.readOnlyTxn(transaction, context);
@@ -262,8 +264,9 @@ async function compact(
 type ResponseOp = etcd.Init<etcd.ResponseOp>;
 
 /**
- * Converts the results of a transaction that left the store at `revision`. Each response header has
- * only a revision: `revision - 1` for operations before the first change, otherwise `revision`.
+ * Converts a transaction's results to etcd responses. `revision` is the store's revision after the
+ * transaction. Each response header contains only a revision: `revision - 1` for operations that
+ * precede the transaction's first write, and otherwise `revision`.
  */
 function toEtcdResponses({ responses }: TransactionAnswer, revision: number): ResponseOp[] {
   let header = { revision: responses.some(changesStore) ? revision - 1 : revision };

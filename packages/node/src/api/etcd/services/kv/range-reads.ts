@@ -20,7 +20,7 @@ import { StepQueue } from "./step-queue.ts";
 /** As a range end, an empty array selects only the start key. */
 const SINGLE_KEY_RANGE_END = new Uint8Array(0);
 
-/** A selection of every record of a range, in key order. */
+/** The default range options, which select every record of the range in key order. */
 export const WHOLE_RANGE: Omit<RangeSelection, keyof KeyRange> = {
   revision: 0,
   limit: 0,
@@ -46,7 +46,11 @@ export interface ReadContext {
   readonly isSerializable: boolean;
 }
 
-/** Serves ranges and read-only transactions. The methods throw `EtcdError`. */
+/**
+ * Serves range requests and read-only transactions. Most reads first send a read barrier: a cheap
+ * request that completes once this node's state is recent enough. The records are then read from
+ * the local store. The methods throw `EtcdError`.
+ */
 export class RangeReads {
   /** Runs the work of long reads in steps, so that they do not block the event loop. */
   readonly stepQueue: StepQueue;
@@ -58,8 +62,8 @@ export class RangeReads {
   }
 
   /**
-   * Reads a range. If the reply is small, it is returned. If it is large, it is sent directly to
-   * the client, which ends the call.
+   * Reads a range. A small reply is returned. A large reply is written directly to the client,
+   * which completes the gRPC call.
    */
   async range(
     selection: RangeSelection,
@@ -125,8 +129,9 @@ export class RangeReads {
   }
 
   /**
-   * Reads a single key. Returns null if the value is too large to be sent in one piece now; the
-   * caller then reads it again.
+   * Reads a single key. Returns null if the value is too large for a single reply buffer, or if the
+   * memory for that buffer is unavailable. The caller then reads the key again, with a method that
+   * can send the reply in chunks.
    */
   async #tryReadSingleKey(
     selection: RangeSelection,
@@ -195,9 +200,9 @@ export class RangeReads {
 }
 
 /**
- * Turns `request` into a read barrier: a cheap request whose reply shows that this node's state is
- * recent enough for the real read. The barrier only counts the range's first key, but is validated
- * like any other request.
+ * Turns `request` into a read barrier: a cheap request that completes once this node's state is
+ * recent enough for the real read. The barrier is a `countOnly` read of just the start key. It is
+ * still validated like any other request.
  */
 function toBarrierRequest(request: RangeRequest): RangeRequest {
   const end = endOf(request);

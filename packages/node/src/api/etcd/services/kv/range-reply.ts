@@ -18,8 +18,9 @@ const SMALL_REPLY_MAX_BYTES = 64 * 1024;
 /** The memory that a record takes as an object, besides its key and value. */
 const RECORD_OVERHEAD_BYTES = 256;
 /**
- * A connection's read load is measured in bytes, so each scanned key counts as this many. Scanning
- * one key takes about as long as sending these bytes.
+ * The node limits how many bytes are read from the store in one event loop iteration. Each scanned
+ * key counts as this many bytes toward that limit, because scanning a key takes about as long as
+ * sending this many bytes.
  */
 const BYTES_PER_SCANNED_KEY = 64;
 /**
@@ -35,27 +36,34 @@ const STATE_REPLACED_ERROR = new EtcdError(
 );
 
 /**
- * The form of the reply. The kind `records` is for the node's internal reads, and is never sent to
- * a client.
+ * The form of the reply:
+ * - `range`: one message with the records of a range.
+ * - `stream`: the records of a range, in a stream of messages.
+ * - `txn`: one message with the results of a transaction.
+ * - `records`: objects for the node's own use, which are never sent to a client.
  */
 export type ReplyKind = "range" | "stream" | "txn" | "records";
 
 /**
- * A delete that has taken effect. The deleted records are read from its range at the previous
- * revision.
+ * A delete that has been applied at `revision`. To list the deleted records in the reply, the node
+ * reads the deleted key range as of the previous revision.
  */
 export interface Deletion {
   readonly revision: number;
   /**
-   * A read view that was opened before the delete. It keeps the deleted records available for the
-   * reply. Until the view is closed, those records count against the store's quota. They are not
-   * charged to the reply memory budget, which they could far exceed.
+   * A consistent view of the store, opened before the delete. It keeps the deleted records readable
+   * for the reply. Until the view is closed, those records count against the store's quota. They do
+   * not count against the memory limit for replies, which they could far exceed.
    */
   readonly viewBeforeDelete: RangeView;
 }
 
 export interface ReplyOptions {
   readonly backend: Backend;
+  /**
+   * Long reads run in small steps. This queue limits how many steps run in each event loop
+   * iteration.
+   */
   readonly steps: StepQueue;
   readonly call: Call;
   readonly kind: ReplyKind;
@@ -85,16 +93,21 @@ export function canSendInOnePiece(call: Call, bytes: number): boolean {
 }
 
 /**
- * Builds and sends the reply to one or more range reads. It selects the record versions, and pins
- * them in the store. It then encodes the reply in buffer-sized slices, as fast as the client reads.
- * So it needs memory for only one slice, plus four bytes per record. If that memory is unavailable,
- * it closes its read view, waits, and starts again.
+ * Builds and sends the reply to one or more range reads, without holding a large reply in memory
+ * all at once.
+ *
+ * It opens a read view, which is a consistent view of the store. It lists the matching record
+ * versions, and pins them so that compaction cannot free them. It then encodes and sends the reply
+ * one buffer (one slice) at a time, as fast as the client reads. So it needs memory for only one
+ * slice, plus four bytes per record for the list. If that memory is unavailable, it closes the
+ * view, waits, and starts again.
  */
 export class RangeReply {
   readonly #options: ReplyOptions;
   readonly #memory: ReplyMemory;
   readonly #format: ReplyFormat;
   #restarts = 0;
+  /** The size of the compacted versions that the store still keeps for this reply. */
   #retainedBytes = 0;
   /** The size of the buffer that the transport has yet to send, or 0. */
   #unsentBytes = 0;
@@ -284,7 +297,10 @@ export class RangeReply {
   }
 }
 
-/** Stops counting above {@link SMALL_REPLY_MAX_BYTES}. */
+/**
+ * Estimates the memory that the reply would take as objects. Returns early once the estimate
+ * exceeds {@link SMALL_REPLY_MAX_BYTES}.
+ */
 function estimateReplyBytes({ ranges, records }: RangeView): number {
   let bytes = 0;
   for (const { versions, selection } of ranges) {

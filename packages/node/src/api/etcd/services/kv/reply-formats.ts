@@ -1,6 +1,7 @@
 /*
- * Encodes the key-value records of a reply straight from the store. The output is the same as that
- * of the general-purpose gRPC and JSON encoders.
+ * Encodes the key-value records of etcd's Range and DeleteRange replies directly from the store,
+ * without building message objects first. The output is the same as that of the general-purpose
+ * gRPC and JSON encoders.
  */
 import { copyShared } from "@quorate/wire";
 import { leaseIdOf, leaseNumber } from "../../../../kv/primitives/lease-id.ts";
@@ -20,14 +21,19 @@ export interface ReplyFormat {
   /** Writes the part of a record that comes before the bytes of its value. */
   writeHead(output: Buffer, at: number, record: RecordHead): number;
   /**
-   * Writes a piece of a value. Because of base64, every piece but the last must be a multiple of
-   * three bytes, and the output may be a third larger.
+   * Writes a piece of a value. The JSON format encodes each piece as base64. So the length of every
+   * piece but the last must be a multiple of three bytes, and `output` needs room for 4/3 of that
+   * length.
    */
   writeValue(output: Buffer, at: number, piece: Uint8Array): number;
   /** Writes the part of a record that comes after its value, including the lease id. */
   writeTail(output: Buffer, at: number, record: RecordHead): number;
 }
 
+/**
+ * Everything about a record except its value. `valueBytes` is the value's length, and `isFirst` is
+ * true for the first record of the reply.
+ */
 export interface RecordHead {
   readonly key: Uint8Array;
   readonly valueBytes: number;
@@ -75,7 +81,7 @@ const grpcFormat = (field: number): ReplyFormat => ({
   },
 });
 
-/** The tag and the length of a field that holds a message. */
+/** Encodes the protobuf tag and length that precede an embedded message of `messageBytes` bytes. */
 export function fieldPrefix(field: number, messageBytes: number): Buffer {
   const prefix = Buffer.alloc(10);
   return prefix.subarray(0, writeTagAndVarint(prefix, 0, delimitedFieldTag(field), messageBytes));
@@ -107,7 +113,8 @@ function varintSize(value: number): number {
 
 /**
  * Writes a protobuf tag and a varint. It divides instead of shifting, because JavaScript's shifts
- * work on 32 bits, and revisions can need more after a restore from a backup.
+ * truncate to 32 bits. Revisions can exceed 32 bits, because a restore from a backup makes the
+ * revision jump far ahead.
  */
 function writeTagAndVarint(output: Buffer, start: number, tag: number, value: number): number {
   let at = start;

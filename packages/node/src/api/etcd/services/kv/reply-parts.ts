@@ -1,8 +1,10 @@
 /*
- * Splits a large reply into parts, so that it can be encoded and sent gradually. Each part has:
- * - `framing`: the already encoded bytes, such as headers, that precede the part's records.
- * - `versions`: the records to encode, as the store's internal ids. These are unrelated to etcd's
- * per-key `version`.
+ * Splits a large reply into parts, so that the reply can be encoded and sent gradually. Each part
+ * has:
+ * - `framing`: the already encoded bytes, such as headers, that precede the part's key-value
+ * records.
+ * - `versionIds`: the store's internal ids of the records to encode. A range lists these ids as
+ * `versions`. They are unrelated to etcd's per-key `version`.
  */
 import * as etcd from "@quorate/wire/etcd";
 import type { RangeView } from "../../../../kv/mvcc/range-view.ts";
@@ -33,8 +35,9 @@ export type ReadResponse = etcd.Init<
 const MESSAGE_MAX_BYTES = 2 ** 32 - 1;
 /**
  * A `RangeStream` message holds at most this many bytes of records, unless a single record is
- * larger. Replies are written one slice at a time, and an error can end the stream between two
- * slices. A message of this size fits into one slice, so the error cannot truncate the message.
+ * larger. A reply is sent in writes of up to `SLICE_MAX_BYTES`, and an error can end the stream
+ * between two writes. A message of this size fits into one write, so the error cannot truncate the
+ * message.
  */
 const STREAM_MESSAGE_MAX_BYTES = SLICE_MAX_BYTES - 2 * SLICE_MIN_BYTES;
 const NO_VERSIONS = new Uint32Array(0);

@@ -22,15 +22,18 @@ export interface ReplyPart {
   /** The store's id for each record. A record is one version of a key. */
   readonly versionIds: Uint32Array;
   readonly keysOnly: boolean;
-  /** Whether the part starts a message, and therefore a new slice. */
+  /** Whether this part is the start of a new response message. Each message begins in a new slice. */
   readonly startsMessage: boolean;
 }
 
 /**
  * Encodes a large reply piece by piece into the reused buffer `slice`. Whenever the buffer is ready
  * to send, the generator yields the number of bytes in it. The length of the last slice is returned
- * instead of yielded. A value may span slices. The records come from `view`, which keeps the store
- * from freeing them.
+ * instead of yielded. A value may span slices.
+ *
+ * The records come from `view`, which keeps the store from freeing them until they are encoded.
+ * `view.effort` counts the CPU work done, and its `add` method returns true when it is time to
+ * pause. The current slice is then sent even if it is not full.
  */
 export function* fillSlices(
   view: RangeView,

@@ -17,7 +17,7 @@ import { hasFilter } from "../../../../kv/mvcc/range-reader.ts";
 import { countEncodedValues } from "../../../../kv/transaction/transaction-size.ts";
 import { etcdError } from "../../errors.ts";
 
-/** Above every revision and version. */
+/** A number greater than any real revision or key version. */
 const MAX_REVISION: number = Number.MAX_SAFE_INTEGER;
 /**
  * A frame of Quorate's own protocol may hold only a limited number of MessagePack values. This many
@@ -77,7 +77,10 @@ export function translateRange(request: etcd.RangeRequest): RangeSelection {
   };
 }
 
-/** As in etcd, a stream is in key order and has no filters. */
+/**
+ * Translates a `RangeStream` request. As in etcd, custom sort orders and revision filters are
+ * rejected.
+ */
 export function translateRangeStream(request: etcd.RangeRequest): RangeSelection {
   const selection = translateRange(request);
   const { sortOrder, sortTarget } = selection;

@@ -31,7 +31,7 @@ export interface Route {
   readonly handler: (...args: unknown[]) => Promise<unknown>;
 }
 
-/** What all calls of a serving node share. */
+/** The services that all etcd API calls on this node share. */
 export interface CallContext {
   readonly openCalls: OpenCalls;
   /** Checks a call's credentials before the call is admitted. */
@@ -49,7 +49,7 @@ export interface CallTransport {
   readonly framing: Framing;
   readonly encoding: Call["encoding"];
   encode(response: object): Buffer;
-  /** Sends one response of a stream, or a slice of a reply. */
+  /** Sends one response of a stream, or one part of a reply that is sent in parts. */
   write(bytes: Buffer, onSent: () => void): void;
   /**
    * Sends the reply of a unary call, if there is one, and then the status. `reply` may be a view
@@ -60,13 +60,20 @@ export interface CallTransport {
 
 const CANCELED = new EtcdError(Code.canceled, "context canceled");
 
-/** One call, from its headers to its status. */
+/**
+ * One call to the etcd API, from the arrival of its request headers until its final status is sent.
+ * The call checks the credentials, reads the requests, runs the handler, and sends the responses.
+ */
 export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, RequestReceiver {
   readonly name: MethodName;
   readonly connection: ApiConnection;
   readonly token: string | null;
   readonly requiresLeader: boolean;
   readonly deadlineMs: number | null;
+  /**
+   * Counts the memory that the node holds for this client. All memory that the call uses is charged
+   * to this account.
+   */
   account: Account;
   requestBytes = 0;
   isEnded = false;
@@ -131,12 +138,12 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
   }
 
   /**
-   * Whether the node is working on the call: its credentials are being checked, or its only request
-   * is being served.
+   * Whether the node is working on the call. That is so during the credential check, and while the
+   * handler of a call with a single request is running.
    */
   get isBeingProcessed(): boolean {
-    // A health watch never counts as being processed. Otherwise anybody could open one to protect
-    // an unauthenticated connection from eviction.
+    // When the node must close an unauthenticated connection to make room, it spares those with a
+    // call being processed. Anybody can keep a health watch open, so a health watch must not count.
     if (this.name === "HealthWatch") return false;
     return !this.isEnded && (!this.#isAdmitted || this.requestBytes > 0);
   }
@@ -237,8 +244,8 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
 
   end(error?: EtcdError): void {
     if (this.isEnded) return;
-    // If this member is not keeping up, make the client reconnect: behind a load balancer, only a
-    // new connection can reach another member.
+    // If this node's store is not keeping up with the cluster, ask the client to reconnect. Behind
+    // a load balancer, only a new connection can reach another node.
     if (error?.code === Code.unavailable && this.#context.openCalls.isStuck) {
       this.connection.requestReconnect();
     }
@@ -267,9 +274,9 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
   }
 
   onRequest(request: unknown, heldRequest: HeldRequest): void {
-    // A large request holds a permit, and the connection's other large requests wait until it is
-    // released. A streaming call may never end, so it releases the permit as soon as the request
-    // has been read.
+    // Each connection limits its large requests with a semaphore, so holding a permit can block
+    // other large requests. A streaming call may never end, so such a call releases its permit as
+    // soon as its request has been read.
     if (this.#route.method.kind !== "unary") heldRequest.permit?.release();
     if (this.#requestStream === null) {
       this.#largeRequestPermit = heldRequest.permit;
@@ -303,8 +310,8 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     } catch (error) {
       this.fail(error);
     }
-    // The request's memory is released only now, even if the call was cancelled earlier: a proposed
-    // write stays in the log.
+    // Release the request's memory only after the handler has finished, even if the call was
+    // cancelled earlier. Cancelling does not remove a proposed write from the log.
     heldRequest.close();
   }
 

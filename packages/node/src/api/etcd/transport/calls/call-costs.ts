@@ -19,7 +19,10 @@ export const CALL_BYTES = 3584;
 export const RESPONSE_OVERHEAD_BYTES = 384;
 
 const REQUEST_BYTES = 1024;
-/** The charge for one decoded field, including its translation to a native request. */
+/**
+ * The memory for one decoded protobuf field, including its copy in the request that is translated
+ * to Quorate's own protocol.
+ */
 const FIELD_BYTES = 192;
 
 /**
@@ -62,13 +65,13 @@ const COST_BY_METHOD: { readonly [Name in MethodName]?: CallCost } = {
 };
 
 /**
- * The largest number of concurrent HTTP/2 streams that a connection may be allowed.
- * `maxReservationBytes` is the most memory that the budget grants to one request. The divisor is a
- * number of bytes per stream:
- * - It is below the cost of a long-lived call, such as a watch. Those calls thus run out of memory
- * before they use up the streams, so a stream is always free for the next call.
- * - It is above the cost of an ordinary call. A burst of those on all streams thus fits the budget.
- * Exceeding the budget would close the connection.
+ * The upper limit on a connection's concurrent HTTP/2 streams. `maxReservationBytes` is the most
+ * memory that the connection may request from the budget at once. The limit allows one stream per
+ * 6000 bytes, for two reasons:
+ * - A long-lived call, such as a watch, costs more than that. Such calls therefore run out of
+ * memory before they use up the streams, so a stream is always free for the next call.
+ * - An ordinary call costs less than that. A burst of ordinary calls on all streams therefore fits
+ * the budget. Exceeding the budget would close the connection.
  */
 export function maxStreamsFor(maxReservationBytes: number): number {
   return Math.floor(maxReservationBytes / 6000);

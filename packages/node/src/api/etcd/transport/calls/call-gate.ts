@@ -12,8 +12,8 @@ import type { ApiConnection } from "../api-connection.ts";
 import { checkPermission } from "../../../../service/access/permission-check.ts";
 
 /**
- * Methods that ignore the call's auth token. `Authenticate` must, because a client that logs in
- * again still sends its expired token.
+ * Methods that ignore the call's auth token. `Authenticate` is among them because a client that
+ * logs in again still sends its expired token.
  */
 const METHODS_IGNORING_TOKEN: ReadonlySet<MethodName> = new Set([
   "Authenticate",
@@ -22,9 +22,9 @@ const METHODS_IGNORING_TOKEN: ReadonlySet<MethodName> = new Set([
 ]);
 
 /**
- * Methods that an unauthenticated caller may start, with small requests. For `Watch` and
- * `LeaseKeepAlive` the stream opens, and each request on it is then refused, as in etcd. Clients
- * look at those refusals to decide whether to log in again.
+ * Methods that a caller without valid credentials (a `stranger`) may call, provided that the
+ * requests are small. For `Watch` and `LeaseKeepAlive` the stream opens, and each request on it is
+ * then refused, as in etcd. Clients use those refusals to decide whether to log in again.
  */
 const UNAUTHENTICATED_METHODS: ReadonlySet<MethodName> = new Set([
   ...METHODS_IGNORING_TOKEN,
@@ -53,12 +53,15 @@ const AUDIT_TYPE_BY_METHOD_PATTERN: readonly (readonly [RegExp, ClientRequest["t
 export interface GatedCall extends Call {
   readonly name: MethodName;
   readonly connection: ApiConnection;
-  /** Called when the credentials are accepted, so that the call's request may be read. */
+  /**
+   * Called when the credentials are accepted, so that the call's request may be read. `account`
+   * tracks the caller's use of the node's memory budget.
+   */
   onAdmitted(account: Account): void;
   fail(error: unknown): void;
 }
 
-/** Checks the credentials of each call before anything of its body is decompressed or decoded. */
+/** Checks the credentials of each call before any part of its body is decompressed or decoded. */
 export class CallGate {
   readonly #parts: NodeParts;
   readonly #callers: Callers;
@@ -77,8 +80,9 @@ export class CallGate {
   }
 
   /**
-   * Admits or refuses `call`, now or later. If the token is not recognized, this node tries to
-   * catch up with the leader, and then repeats the check with `hasTriedCatchUp` set.
+   * Admits or refuses `call`, possibly later: verifying a new token's signature is costly, and may
+   * have to wait its turn. If the token is not recognized, this node tries to catch up with the
+   * leader, and then repeats the check with `hasTriedCatchUp` set.
    */
   check(call: GatedCall, hasTriedCatchUp = false): void {
     if (call.isEnded) return;

@@ -65,6 +65,10 @@ export class CallRouter {
     }
   }
 
+  /**
+   * Starts the call. `Watch` and `Observe` streams report progress while writing a large response,
+   * so that a client that reads slowly is not mistaken for a stalled one.
+   */
   #start(route: Route, transport: CallTransport, connection: ApiConnection): void {
     const isStream = route.name === "Watch" || route.name === "Observe";
     const callTransport = isStream

@@ -14,6 +14,7 @@ const OK_TRAILERS = { "grpc-status": "0" } as const;
 /** Clients limit the size of headers, some to 8 KiB. */
 const STATUS_MAX_CHARACTERS = 800;
 
+/** A reply below this size is passed to Node.js as a string instead of a buffer. See `finish`. */
 const STRING_REPLY_MAX_BYTES = 4096;
 
 /**
@@ -66,9 +67,10 @@ export class GrpcWire implements CallTransport {
       stream.sendTrailers(statusTrailers(error));
       if (!stream.readableEnded) closeSoon(stream);
     });
-    // Send a small reply as a Latin-1 string, which has the same bytes. A string needs no
-    // `copyIfView`, because Node.js makes its own copy. That is cheaper, since `copyIfView` may
-    // allocate an unpooled buffer.
+    // `reply` may be a view into a much larger buffer. Send a copy, so that a slow client does not
+    // keep that buffer alive. A small reply is converted to a Latin-1 string, which preserves its
+    // bytes, and which Node.js copies itself. That is cheaper than `copyIfView`, which may allocate
+    // outside the buffer pool.
     if (reply === undefined) stream.end();
     else if (reply.length < STRING_REPLY_MAX_BYTES) stream.end(reply.toString("latin1"), "latin1");
     else stream.end(copyIfView(reply));
@@ -80,9 +82,10 @@ export function refuseGrpc(stream: ServerHttp2Stream, error: EtcdError | undefin
   if (isStreamClosed(stream)) return;
   stream.respond({ ...RESPONSE_HEADERS, ...statusTrailers(error) }, TRAILERS_ONLY);
   stream.resume();
-  // The client may still be sending its request, so delay the reset. Data that arrives after a
-  // reset is read from the socket, but Node.js never passes it to the stream. The flood detection
-  // would see bytes that belong to no call, and count them against the client.
+  // The client may still be sending its request, so wait before resetting the stream. Node.js reads
+  // data that arrives after a reset, but never passes it to the stream. overhead-meter.ts would
+  // count that data as protocol overhead, and could conclude that the client is flooding the
+  // connection.
   const timer = setTimeout(
     () => isStreamClosed(stream) || stream.close(),
     REFUSED_REQUEST_DRAIN_MS,

@@ -4,22 +4,24 @@ import type { Clock, Timer } from "../../../../ports/clock.ts";
 import { etcdError } from "../../errors.ts";
 
 /**
- * How often deadlines are checked. One periodic sweep is cheaper than a timer per call. It may end
- * a call this much too late, which is harmless because clients enforce their own deadlines.
+ * How often deadlines are checked. One periodic sweep is cheaper than a timer per call. A call may
+ * outlive its deadline by up to one interval, which is harmless because clients enforce their own
+ * deadlines.
  */
 const SWEEP_INTERVAL_MS = 100;
 
 /**
- * Streams that require a leader are ended when there has been no leader for this many minimum
- * election timeouts. That allows three elections, each lasting up to two timeouts.
+ * How long the cluster may be without a leader before streams that require one are ended, as a
+ * multiple of the minimum election timeout. Six allows for three elections of up to two timeouts
+ * each.
  */
 const MAX_LEADERLESS_ELECTION_TIMEOUTS = 6;
 
 /**
  * Calls that are admitted even during an election. When the leader dies, its clients reopen these
- * calls on a follower at once, and give up if they get `no leader`. An etcd follower accepts them
- * because it has not yet noticed the failure. A Quorate follower notices sooner, so it needs this
- * exception.
+ * calls on a follower at once, and give up if they get `no leader`. In etcd, the follower accepts
+ * the calls because it has not yet noticed that the leader is gone. A Quorate follower notices
+ * sooner, and without this list would refuse them.
  */
 const METHODS_ADMITTED_DURING_ELECTION: ReadonlySet<MethodName> = new Set([
   "Watch",
@@ -52,9 +54,9 @@ export interface OpenCallsOptions {
 const NO_LEADER = etcdError(Code.unavailable, "no leader");
 export const STOPPED: EtcdError = etcdError(Code.unavailable, "server stopped");
 /**
- * The error for a member whose store is not keeping up. It deliberately does not say `no leader`,
- * because etcd clients pass that error on to the application. After any other message, they resume
- * a watch by themselves.
+ * The error for a member whose store is not keeping up with the cluster. The text deliberately
+ * avoids `no leader`, because etcd clients pass that error on to the application. With any other
+ * text, the clients resume their watches automatically.
  */
 const MEMBER_STUCK_ERROR = new EtcdError(
   Code.unavailable,
@@ -96,7 +98,7 @@ export class OpenCalls {
     }
   }
 
-  /** Returns why the call is refused, or null. */
+  /** Starts tracking `call`, and returns null. If the call is refused, returns the error instead. */
   add(call: OpenCall): EtcdError | null {
     if (this.#isDraining) return STOPPED;
     const refusal = this.#stuckRefusal(call);
@@ -155,8 +157,8 @@ export class OpenCalls {
     let needsAnotherSweep = leaderlessSinceMs !== null;
     for (const call of this.#calls) {
       if (nowMs >= (call.deadlineMs ?? Infinity)) call.end(DEADLINE_EXCEEDED);
-      // End only calls that may run indefinitely. Another call could be a write that still commits,
-      // although `no leader` tells the client that it was not applied.
+      // End only streams and waits for locks. Other calls may be writes that still commit, and `no
+      // leader` would wrongly tell the client that the write was not applied.
       else if (this.#isLeaderlessTooLong && call.requiresLeader && call.mayRunIndefinitely) {
         call.end(NO_LEADER);
       } else needsAnotherSweep ||= call.deadlineMs !== null || call.requiresLeader;

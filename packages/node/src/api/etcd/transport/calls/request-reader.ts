@@ -17,9 +17,10 @@ import type { Job } from "../job-scheduler.ts";
 export type { Framing };
 
 /**
- * For each user, a counter that grows as chunks of that user's large requests ("uploads") arrive. A
- * growing counter means that those uploads will finish and free their memory. So while it grows,
- * the user's requests that wait for memory do not give up.
+ * A large request is called an upload. This map holds a counter for each user, which grows as
+ * chunks of the user's uploads arrive. While the counter grows, those uploads can be expected to
+ * finish and free their memory. So any other request of that user that is waiting for memory keeps
+ * waiting instead of failing.
  */
 const uploadProgress = new WeakMap<User, number>();
 
@@ -55,7 +56,10 @@ export class RequestReader implements Job {
   readonly #body: RequestBody;
   readonly #framing: Framing;
   readonly #receiver: RequestReceiver;
-  /** The charge for buffered input that {@link #heldResources} does not already cover. */
+  /**
+   * Charges the memory budget for buffered input beyond the bytes reserved in
+   * {@link #heldResources}.
+   */
   readonly #bufferedInputCharge = new MemoryCharge();
   /**
    * The resources held for the current request: its share of the memory budget and, if it is large,
@@ -142,7 +146,10 @@ export class RequestReader implements Job {
     );
   }
 
-  /** A small request goes through all stages in one step. */
+  /**
+   * Advances the current request. A small request is received, decoded and delivered in one call. A
+   * large request takes one call for each of those stages.
+   */
   #step(): void {
     const heldResources = (this.#heldResources ??= new HeldRequest());
     if (this.#encodedRequest === null) {
@@ -162,7 +169,10 @@ export class RequestReader implements Job {
     this.#receiver.onRequest(request, heldResources);
   }
 
-  /** A large message is read only once it has a permit and its memory. */
+  /**
+   * Takes the next message from the buffered input. A large message must first get a permit from
+   * the connection and reserve its memory.
+   */
   #receive(heldResources: HeldRequest): void {
     const { connection, account, name } = this.#receiver;
     const framing = this.#framing;
@@ -249,8 +259,8 @@ export class RequestReader implements Job {
       if (shortfall !== null) throw new ShortfallError(shortfall);
     }
     heldResources.set(account, requestMemoryUse, bytes);
-    // Count the upload again at its real size, because the size of a compressed request was only an
-    // estimate.
+    // Update this request's share of `user.uploadBytes`. If the request was compressed, the earlier
+    // share was based on an estimated size.
     if (heldResources.permit !== null && requestMemoryUse === "pending") {
       heldResources.setUploader(account.user);
     }
@@ -328,7 +338,10 @@ export class RequestReader implements Job {
     }
   }
 
-  /** Applies backpressure, and charges what is buffered. */
+  /**
+   * Charges the buffered input to the memory budget. Pauses the input stream unless the reader is
+   * ready for more bytes.
+   */
   #applyBackpressure(): void {
     const bytes = this.#framing.copyBorrowedBytes() + (this.#encodedRequest?.length ?? 0);
     const uncoveredBytes = Math.max(0, bytes - (this.#heldResources?.bytes ?? 0));

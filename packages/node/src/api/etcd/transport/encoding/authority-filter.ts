@@ -25,13 +25,16 @@ const SETTING_BYTES = 6;
  */
 const GO_GRPC_SETTING_IDS: ReadonlySet<number> = new Set([4, 6]);
 
-/** The indexes of `:authority`, and of the last pseudo-header of a request, in HPACK's static table. */
+/**
+ * Indexes into HPACK's static table. Entries 1 to 7 are the pseudo-headers of a request, and the
+ * first is `:authority`.
+ */
 const AUTHORITY_INDEX = 1;
 const LAST_PSEUDO_HEADER_INDEX = 7;
 const HUFFMAN_FLAG = 0x80;
 /**
- * The character `#` in ASCII, and as its 12-bit Huffman code. The `:authority` that etcd's Go
- * client 3.5.0 sends starts with it.
+ * The character `#` in ASCII, and as its 12-bit Huffman code. Version 3.5.0 of etcd's Go client
+ * sends an `:authority` that starts with `#`.
  */
 const HASH_SIGN = { plain: 0x23, huffman: 0xffa } as const;
 

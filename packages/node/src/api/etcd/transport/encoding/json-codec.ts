@@ -4,9 +4,15 @@ import { Code, Compare, EtcdError, Message } from "@quorate/wire/etcd";
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** The standard or the URL-safe alphabet, but no mixture. */
+/**
+ * Matches base64 text in either the standard or the URL-safe alphabet, but not a mixture of the
+ * two. Captures the padding.
+ */
 const BASE64 = /^(?:[A-Za-z0-9+/]*|[\w-]*)(={0,2})$/u;
-/** An integer may be written as `1.0` or `1e3`. */
+/**
+ * Matches a decimal number. A fraction and an exponent are allowed, because JSON may write an
+ * integer as `1.0` or `1e3`.
+ */
 const DECIMAL = /^(-?\d{1,20})(?:\.(\d{1,20}))?(?:[eE]([+-]?\d{1,2}))?$/u;
 
 const INTEGER_RANGES = {
@@ -20,9 +26,9 @@ const INTEGER_RANGES = {
 /** The field that holds a `Compare` message's operand, indexed by the value of its `target` enum. */
 const COMPARE_OPERAND_FIELDS = ["version", "createRevision", "modRevision", "value", "lease"];
 /**
- * If JSON sets several members of a protobuf `oneof`, the one that comes first in this list is
- * kept. The lowest-priority member of each `oneof` need not be listed. A compare's operand is
- * chosen by `COMPARE_OPERAND_FIELDS` instead.
+ * If a JSON request sets several fields of one protobuf `oneof`, only the field that comes first in
+ * this list is kept. The lowest-priority field of each `oneof` never wins, so it is not listed.
+ * `Compare` messages use `COMPARE_OPERAND_FIELDS` instead of this list.
  */
 const ONEOF_PRECEDENCE = [
   "requestPut",
@@ -32,7 +38,10 @@ const ONEOF_PRECEDENCE = [
   "cancelRequest",
 ];
 
-/** Fields with their zero value are left out, and 64-bit numbers are strings. */
+/**
+ * Converts a message to a JSON object. Fields that have protobuf's default value (0, false or
+ * empty) are omitted, and 64-bit integers become strings.
+ */
 export function toJson(type: Message<unknown>, message: object): Fields {
   const json: Record<string, unknown> = {};
   for (const field of type.fields) {
@@ -93,9 +102,9 @@ function messageFromJson(type: Message<unknown>, json: unknown, name: string): o
 }
 
 /**
- * Drops all but one member of a `oneof`. Some programs set several members, because they serialize
- * every field of a struct, even those that are zero. Although etcd rejects such requests, released
- * versions of Quorate accept them, so they must keep working.
+ * Drops all but one field of a `oneof`. Some clients set several fields, because they serialize
+ * every field of a struct, even those that are zero. etcd rejects such requests. Released versions
+ * of Quorate accept them, so they must keep working.
  */
 function withSingleOneOfMember(type: Message<unknown>, message: Fields): Fields {
   const kept =

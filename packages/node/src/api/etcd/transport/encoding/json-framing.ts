@@ -35,7 +35,7 @@ export class JsonFraming implements Framing {
   /** The progress in finding the end of the first JSON object in `#queue`. */
   #scan: JsonScan | null = null;
 
-  /** `declaredBytes`: the `Content-Length`, or NaN. */
+  /** `contentLength` is the value of the `Content-Length` header, or NaN if there is none. */
   constructor(
     type: Message<unknown>,
     takesOneRequest: boolean,
@@ -54,7 +54,7 @@ export class JsonFraming implements Framing {
 
   /**
    * Copies the unread input out of the chunks that were passed to `push`, so that no reference to
-   * them is kept. Returns the bytes of memory held.
+   * those chunks is kept. Returns how many bytes of memory the input queue holds.
    */
   copyBorrowedBytes(): number {
     return this.#queue.copyBorrowedBytes();
@@ -101,7 +101,10 @@ export class JsonFraming implements Framing {
     return buffer.subarray(start, end);
   }
 
-  /** Scans what has arrived of the next object. Null if it has not begun. */
+  /**
+   * Scans the bytes of the next JSON object that have arrived so far. Returns null if none have
+   * arrived.
+   */
   #scanNextObject(): JsonScan | null {
     if (this.#scan === null) {
       const start = this.#unreadBytes().findIndex((byte) => byte > SPACE);

@@ -15,7 +15,7 @@ const DEPTH_MAX = 512;
 /**
  * Limits the number of distinct property names, because `JSON.parse` is ten times slower on a new
  * name than on a repeated one. `max` is over five times what any message type needs. Small requests
- * are exempt: counting begins once the number of values exceeds `afterValues`.
+ * are exempt: names are counted only after the scan has passed `afterValues` JSON values.
  */
 const PROPERTY_NAME_LIMIT = { max: LIMITS.jsonNames.value, afterValues: 4096 } as const;
 const TOO_MANY_NAMES = invalidArgumentError(
@@ -39,7 +39,7 @@ export class JsonScan {
   scannedBytes = 0;
   isComplete = false;
   #depth = 0;
-  /** Members of objects, and items of arrays. */
+  /** The number of object properties and array items scanned so far. */
   #valueCount = 0;
   #isInString = false;
   /** Whether the last non-whitespace byte was `{` or `[`. */

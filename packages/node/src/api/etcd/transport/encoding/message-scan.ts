@@ -15,9 +15,9 @@ const DEPTH_MAX: number = 2 * (LIMITS.transactionDepth.value + 1);
 
 const TOO_MANY_OPERATIONS = etcdError(Code.invalidArgument, "too many operations in txn request");
 /**
- * How many fields are allowed for each of the `maxTxnOps` operations. That limit applies to each of
- * a transaction's three lists. So this covers one compare, one range request in `success` and one
- * in `failure`, with all options set.
+ * A transaction has three lists (`compare`, `success` and `failure`), each with up to `maxTxnOps`
+ * items. This is the number of protobuf fields allowed for one item of each list together: one
+ * comparison and two range requests, with all options set.
  */
 const FIELDS_PER_OPERATION = 36;
 
@@ -35,7 +35,7 @@ export function fieldLimitFor(
     : defaultLimit;
 }
 
-/** Returns the number of fields, with those of nested messages. @throws EtcdError */
+/** Returns the number of fields, including the fields of nested messages. @throws EtcdError */
 export function countFields(
   type: Message<unknown>,
   message: Uint8Array,
