@@ -20,7 +20,7 @@ await using daemons = await Daemons.reserve();
 const recording = new FilmEditor(slowTour.name, slowTour.question);
 await new RecordingStoryRunner(daemons, recording, new AbortController().signal).run(slowTour);
 
-const player = new StoryPlayer(recording, { waitsForEnter: false, endsByItself: false });
+const player = new StoryPlayer(recording, { waitsForEnter: false, finishesAutomatically: false });
 const frames: Frame[] = [];
 for (;;) {
   // A picture needs no key hints.

@@ -165,7 +165,7 @@ export class ChaosCluster extends DaemonCluster<ChaosNode> {
       const status = await this.status(node).catch(() => null);
       return status === null ? null : { how: null };
     });
-    if (end.how === null) node.expectNoExit();
+    if (end.how === null) node.treatExitAsUnexpected();
     return end.how;
   }
 
@@ -188,11 +188,11 @@ export class ChaosCluster extends DaemonCluster<ChaosNode> {
   }
 
   /** Stops a removed member, and deletes its data. */
-  override async retire(node: ChaosNode): Promise<void> {
+  override async stopRemovedNode(node: ChaosNode): Promise<void> {
     await this.stop(node);
     this.release([node]);
     this.#damaged.delete(node.id);
-    await super.retire(node);
+    await super.stopRemovedNode(node);
     rmSync(node.dataDirectory, { recursive: true, force: true });
   }
 

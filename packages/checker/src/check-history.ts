@@ -119,8 +119,8 @@ class HistoryCheck {
     const compiled = this.#compiled;
     const phantomOpId = findPhantomRead(compiled, partition);
     if (phantomOpId === -1) return null;
-    const nonEmptyStartVerdict = findNonEmptyStart(compiled, partition, phantomOpId);
-    if (nonEmptyStartVerdict !== null) return nonEmptyStartVerdict;
+    const preexistingDataVerdict = findNonEmptyStart(compiled, partition, phantomOpId);
+    if (preexistingDataVerdict !== null) return preexistingDataVerdict;
     const window = {
       opIds: [phantomOpId],
       unplaceableOpId: phantomOpId,
@@ -139,13 +139,15 @@ class HistoryCheck {
   #decideCheaply(partition: Partition, usePositions: boolean): Violation | "order" | null {
     const compiled = this.#compiled;
     const { table } = compiled;
-    let suspect = -1;
+    let replayFailureOpId = -1;
     for (const positionOf of [logPosition(table), revisionPosition(table)].slice(
       usePositions ? 0 : 1,
     )) {
       const replayResult = replayRecordedOrder(compiled, partition, positionOf);
       if (replayResult.kind === "order") return this.#recordDecision("witness");
-      if (replayResult.kind === "none" && suspect === -1) suspect = replayResult.suspect;
+      if (replayResult.kind === "none" && replayFailureOpId === -1) {
+        replayFailureOpId = replayResult.failedOpId;
+      }
     }
     const zones = checkZones(compiled, partition);
     if (zones.kind === "order") return this.#recordDecision("zones");
@@ -153,9 +155,13 @@ class HistoryCheck {
       const window = smallestViolatingWindow(compiled, partition, { opIds: zones.opIds });
       if (window !== null) return windowViolation(compiled, partition, window, "zones");
     }
-    if (suspect !== -1) this.#replayFailureOps.set(partition.firstOpId, suspect);
+    if (replayFailureOpId !== -1) {
+      this.#replayFailureOps.set(partition.firstOpId, replayFailureOpId);
+    }
     const window =
-      suspect === -1 ? null : smallestViolatingWindow(compiled, partition, { suspect });
+      replayFailureOpId === -1
+        ? null
+        : smallestViolatingWindow(compiled, partition, { suspect: replayFailureOpId });
     return window === null ? null : windowViolation(compiled, partition, window, "witness");
   }
 
@@ -216,8 +222,8 @@ class HistoryCheck {
   #describeReplayFailure(undecided: readonly Partition[]): string {
     const { operations, table } = this.#compiled;
     for (const { firstOpId } of undecided) {
-      const suspect = this.#replayFailureOps.get(firstOpId);
-      const operation = operations[table.historyIndex[suspect ?? -1] ?? -1];
+      const replayFailureOpId = this.#replayFailureOps.get(firstOpId);
+      const operation = operations[table.historyIndex[replayFailureOpId ?? -1] ?? -1];
       if (operation === undefined) continue;
       const what = `${operation.client}'s "${describeOperation(operation)}" at ${operation.call}`;
       return ` The order given by the recorded positions first fails at ${what}.`;
@@ -281,9 +287,9 @@ function searchRoundRobin(
 function memoSlots(partitions: number): number {
   let slots = MEMO_SLOTS_MAX;
   for (
-    let fullMemoEquivalents = partitions;
-    fullMemoEquivalents > 2 && slots > MEMO_SLOTS_MIN;
-    fullMemoEquivalents /= 2
+    let totalSizeInFullMemos = partitions;
+    totalSizeInFullMemos > 2 && slots > MEMO_SLOTS_MIN;
+    totalSizeInFullMemos /= 2
   ) {
     slots /= 2;
   }

@@ -36,7 +36,7 @@ async function assertRefused(cases: readonly (readonly [string, ...Call])[]): Pr
   }
 }
 
-test("an option name from another client library is rejected, and the error gives Quorate's name", () =>
+test("an option name from another client library is rejected, and the error names the equivalent Quorate option", () =>
   assertRefused([
     ['expected "ifRevision", was given "cas"', "put", "k", "v", { cas: 0 }],
     ['"ifRevision"', "delete", "k", { modRevision: 4 }],

@@ -4,7 +4,7 @@ import { test, type TestContext } from "node:test";
 import type { ClientReply } from "@quorate/wire";
 import { QuorateClient, RequestError } from "@quorate/client/lib";
 import { ConnectionError } from "@quorate/wire/net";
-import { helloFrom, startHost, rawServer } from "../../testkit/src/peers.ts";
+import { helloFrom, startRecordingListener, rawServer } from "../../testkit/src/peers.ts";
 import { steppedPlatform, steppedStack } from "../../testkit/src/manual-time.ts";
 import { cluster, refusal } from "./scripted-node.ts";
 
@@ -202,7 +202,7 @@ test("status: the error distinguishes a refused connection, a timeout and a refu
 
   await group.node(0).stop();
   const { address: mute } = await rawServer(t, (socket) => socket.resume());
-  const full = await startHost(t, { connectionsMax: 0 });
+  const full = await startRecordingListener(t, { connectionsMax: 0 });
   const expected = [
     [address, "refused"],
     [mute, "timeout"],
@@ -222,7 +222,7 @@ test("status: the error distinguishes a refused connection, a timeout and a refu
 
 test("QuorateClient: clientName is sent in the handshake, truncated to 64 characters", async (t) => {
   const names: string[] = [];
-  const server = await startHost(t, {
+  const server = await startRecordingListener(t, {
     accept: (hello) => {
       names.push(hello.from);
       return helloFrom("n1");

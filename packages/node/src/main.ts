@@ -24,7 +24,7 @@ import {
   SignalHandler,
 } from "./server/process-end.ts";
 import { saveLastTrace } from "./server/last-trace.ts";
-import { OwnHostNameError } from "./server/listen-by-name.ts";
+import { OwnHostNameError } from "./server/host-name-listener.ts";
 import { NoNameYetError, withNodeNameAndAddresses } from "./server/own-name.ts";
 import { type QuorateServer, startServer } from "./server/server.ts";
 import { isOutOfSpace, StorageError } from "./storage/index.ts";

@@ -5,7 +5,7 @@ import { InvariantViolation, simulate, simulateCopies, simulateLateVolumes } fro
 import { SeededRandom } from "@quorate/wire/random";
 import { RaftCore } from "@quorate/node/internal/raft/index";
 import { DivergentNoopCore, IgnoredCommitCore } from "../src/broken/broken-parts.ts";
-import { simulateFounding } from "../src/founding/founding-run.ts";
+import { simulateBootstrap } from "../src/founding/founding-run.ts";
 import { simulateSuccession } from "../src/founding/succession-run.ts";
 import { simulateRecovery } from "../src/recovery/recovery-run.ts";
 import { Deployment } from "../src/applications/deployment.ts";
@@ -25,7 +25,7 @@ const KINDS: Record<string, (parts: NodeParts) => Promise<unknown>> = {
   applications: (parts) => campaignRun({ applications: true }, parts),
   permissions: (parts) => campaignRun({ permissions: true }, parts),
   "etcd's API": (parts) => campaignRun({ etcd: true }, parts),
-  founding: (parts) => simulateFounding(1, null, false, parts),
+  founding: (parts) => simulateBootstrap(1, null, false, parts),
   "late volumes": (parts) => simulateLateVolumes(1, null, parts),
   succession: (parts) => simulateSuccession(1, { parts }),
   copies: (parts) => simulateCopies(1, null, parts),

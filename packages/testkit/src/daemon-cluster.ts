@@ -42,7 +42,7 @@ export abstract class DaemonCluster<Node extends Daemon = Daemon> {
    * Starts a new node with `--join`, so that it waits to be added to the cluster. Resolves once it
    * answers status requests.
    */
-  async launchJoining(): Promise<Node> {
+  async launchJoiningNode(): Promise<Node> {
     const node = await this.#addNextNode();
     node.initialCluster = formatInitialCluster(this.nodes);
     node.launch({ flags: ["--join"] });
@@ -58,7 +58,7 @@ export abstract class DaemonCluster<Node extends Daemon = Daemon> {
   }
 
   /** Stops a removed node, and drops it from `nodes`. */
-  async retire(node: Node): Promise<void> {
+  async stopRemovedNode(node: Node): Promise<void> {
     await node.terminate("SIGTERM");
     this.nodes = this.nodes.filter((other) => other !== node);
   }

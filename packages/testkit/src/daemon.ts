@@ -39,8 +39,8 @@ export interface LaunchOptions {
   /** Overrides the daemon's program for this launch. */
   readonly program?: string;
   /**
-   * If true, an exit of the process is not reported as unexpected until {@link Daemon.expectNoExit}
-   * is called.
+   * If true, an exit of the process is not reported as unexpected until
+   * {@link Daemon.treatExitAsUnexpected} is called.
    */
   readonly mayExit?: boolean;
 }
@@ -105,12 +105,12 @@ export class Daemon extends ChildDaemon {
     });
     closeSync(logFd);
     killOnExit(child);
-    if (!mayExit) this.expectNoExit();
+    if (!mayExit) this.treatExitAsUnexpected();
   }
 
   /** Marks the exit as expected, and waits for it. Returns null on timeout. */
   async waitForExit(timeoutMs?: number): Promise<DaemonExit | null> {
-    this.allowExit();
+    this.treatExitAsExpected();
     if (timeoutMs === undefined) return await this.exited;
     return await Promise.race([this.exited, sleep(timeoutMs, null, { ref: false })]);
   }

@@ -47,13 +47,13 @@ export const DAY_MS = 86_400_000;
  * The real current time, because OpenSSL validates certificates against it. Truncated to whole
  * seconds, like the dates in a certificate.
  */
-export const TODAY_MS: number = new Date().setMilliseconds(0);
+export const REAL_NOW_MS: number = new Date().setMilliseconds(0);
 
 const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
 
 type Algorithm = webcrypto.Algorithm & { readonly hash?: string; readonly saltLength?: number };
 
-const daysFromNow = (days: number): Date => new Date(TODAY_MS + days * DAY_MS);
+const daysFromNow = (days: number): Date => new Date(REAL_NOW_MS + days * DAY_MS);
 
 function importSigningKey(
   key: string,

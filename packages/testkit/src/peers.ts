@@ -77,7 +77,7 @@ export class Recorder implements ConnectionHandlers {
 }
 
 /** A listener that records its accepted connections and rejected sockets. */
-export interface Host {
+export interface RecordingListener {
   readonly listener: Listener;
   readonly address: string;
   readonly accepted: { connection: Connection; recorder: Recorder }[];
@@ -88,14 +88,14 @@ export interface Host {
   nextAccepted(): Promise<{ connection: Connection; recorder: Recorder }>;
 }
 
-export async function startHost(
+export async function startRecordingListener(
   t: TestContext,
   options: Partial<ListenOptions> = {},
-): Promise<Host> {
-  const accepted: Host["accepted"] = [];
+): Promise<RecordingListener> {
+  const accepted: RecordingListener["accepted"] = [];
   const rejected: ConnectionError[] = [];
   const rejectionEmitter = new EventEmitter();
-  const acceptWaiters: ((entry: Host["accepted"][number]) => void)[] = [];
+  const acceptWaiters: ((entry: RecordingListener["accepted"][number]) => void)[] = [];
   const listener = await listen({
     host: "127.0.0.1",
     port: 0,
@@ -181,7 +181,7 @@ export async function rawServer(
 }
 
 /** Collects and decodes the messages that arrive on `socket`, until it closes. */
-export async function messagesUntilEnd(socket: Socket): Promise<WireMessage[]> {
+export async function messagesUntilClose(socket: Socket): Promise<WireMessage[]> {
   const decoder = new FrameDecoder(FRAME_BODY_MAX_BYTES);
   const messages: WireMessage[] = [];
   socket.on("data", (chunk: Buffer) => {

@@ -68,13 +68,13 @@ async function corrupt(context: FaultContext, fileKind: FileKind): Promise<Fault
 
 /** Replaces a member with a new node, and returns the new node's id. */
 export async function replace({ cluster }: FaultContext, node: ChaosNode): Promise<string> {
-  const newcomer = await cluster.launchJoining();
+  const newcomer = await cluster.launchJoiningNode();
   const { id, address } = newcomer;
   await cluster.changeMembers(
     { kind: "replace", id: node.id, withId: id, address },
     (voters) => voters.includes(id) && !voters.includes(node.id),
   );
-  await cluster.retire(node);
+  await cluster.stopRemovedNode(node);
   cluster.release([newcomer]);
   return id;
 }

@@ -77,12 +77,12 @@ async function failDisk(context: FaultContext, call: string): Promise<FaultOutco
     const callNumber = context.random.between(1, CALL_NUMBER_MAX);
     context.recordOnset([node.id], `EIO on ${call} number ${callNumber} of ${node.id}`);
     const logLength = node.logLength();
-    node.allowExit();
+    node.treatExitAsExpected();
     const tracer = await attach(node, `${call}:error=EIO:when=${callNumber}`);
     let end = await node.waitForExit(FAILURE_WAIT_MS);
     const injected = await tracer.detach();
     if (injected === 0 && node.isRunning) {
-      node.expectNoExit();
+      node.treatExitAsUnexpected();
       return { kind: "idle", why: `${node.id} made no ${call} number ${callNumber}` };
     }
     end ??= await node.waitForExit(FAILURE_WAIT_MS);

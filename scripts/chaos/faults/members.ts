@@ -13,7 +13,7 @@ async function add(context: FaultContext): Promise<FaultOutcome> {
   const { cluster } = context;
   if (cluster.nodes.length > cluster.size || cluster.isChanging) return POSTPONED;
   return await cluster.runMemberChange(async () => {
-    const newcomer = await cluster.launchJoining();
+    const newcomer = await cluster.launchJoiningNode();
     const { id, address } = newcomer;
     context.recordOnset([id], `${id} is added`);
     const { members } = await cluster.changeMembers(
@@ -37,7 +37,7 @@ async function remove(context: FaultContext): Promise<FaultOutcome> {
         { kind: "remove", id: node.id },
         (voters) => !voters.includes(node.id),
       );
-      await cluster.retire(node);
+      await cluster.stopRemovedNode(node);
       return { kind: "fired", effect: `${node.id} left: ${members.length} members` };
     }),
   );

@@ -133,7 +133,7 @@ export const AUTO_JOIN_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "founding-returning-member-is-replaced",
     file: `${MEMBERS}/join-handler.ts`,
-    find: "!this.#isSilent(change.id)",
+    find: "!this.#isUnresponsive(change.id)",
     replace: "false",
     test: JOINING,
   },

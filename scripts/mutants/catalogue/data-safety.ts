@@ -110,7 +110,7 @@ export const DATA_SAFETY_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "revert-counts-a-conflict-as-reverted",
     file: "packages/client/src/revert/revert.ts",
-    find: "responses[at]?.succeeded === true",
+    find: "responses[stepIndex]?.succeeded === true",
     replace: "true",
     test: "packages/node/test/applications/reverts.slow.test.ts",
   },

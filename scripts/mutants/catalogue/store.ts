@@ -155,8 +155,8 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "idlest-session-depends-on-the-node",
     file: "packages/node/src/kv/state/session-table.ts",
-    find: "if (idlest === null || session.id < idlest.id) idlest = session;",
-    replace: "idlest ??= session;",
+    find: "if (leastRecent === null || session.id < leastRecent.id) leastRecent = session;",
+    replace: "leastRecent ??= session;",
     test: "packages/node/test/kv/sessions.test.ts",
   },
 ];

@@ -10,14 +10,14 @@ import type { Void, VoidReason } from "../format/verdict.ts";
  */
 export function voidVerdictIfUnusable(
   compiled: CompiledHistory,
-  usePositions: boolean,
+  useLogPositions: boolean,
 ): Void | null {
   const { counts, operations } = compiled;
   if (counts.completed === 0) {
     const explanation = `None of the ${operations.length} operations completed, so there is nothing to check.`;
     return voidVerdict(compiled, "empty", explanation, []);
   }
-  return findOverlap(compiled) ?? (usePositions ? findSharedPosition(compiled) : null);
+  return findOverlap(compiled) ?? (useLogPositions ? findSharedPosition(compiled) : null);
 }
 
 function voidVerdict(
@@ -78,10 +78,10 @@ function findSharedPosition(compiled: CompiledHistory): Void | null {
       continue;
     }
     const conflictingWrites = [otherWriter, opId].flatMap(
-      (one) => operations[table.historyIndex[one] ?? -1] ?? [],
+      (writeOpId) => operations[table.historyIndex[writeOpId] ?? -1] ?? [],
     );
     const writesText = conflictingWrites
-      .map((one) => `${one.client}'s "${describeOperation(one)}"`)
+      .map((write) => `${write.client}'s "${describeOperation(write)}"`)
       .join(" and ");
     const explanation = `Two writes share log position ${position}: ${writesText}.`;
     return voidVerdict(compiled, "duplicate", explanation, conflictingWrites);

@@ -249,7 +249,7 @@ class KnownChanges {
       (a, b) => a.revision - b.revision,
     );
     const sorted = this.#changesInRevisionOrder;
-    for (let at = firstIndexFromRevision(sorted, op.fromRevision); at < sorted.length; at++) {
+    for (let at = firstIndexAtOrAfterRevision(sorted, op.fromRevision); at < sorted.length; at++) {
       const change = sorted[at];
       if (change === undefined || change.revision > throughRevision) break;
       if (!isInRange(op, change.key) || delivered.has(changeId(change.key, change.revision))) {
@@ -310,6 +310,6 @@ function identityOf(value: HistoryBytes | null): string | null {
   return value === null ? null : bytesIdentity(value);
 }
 
-function firstIndexFromRevision(sorted: readonly Change[], revision: number): number {
+function firstIndexAtOrAfterRevision(sorted: readonly Change[], revision: number): number {
   return countWhile(sorted, (change) => change.revision < revision);
 }

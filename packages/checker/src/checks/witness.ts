@@ -12,14 +12,14 @@ export type PositionOf = (opId: number) => number;
  *
  * - `order`: the recorded order is valid, which proves the operations linearizable. Such an order
  * is called a witness.
- * - `none`: the recorded order is invalid. `suspect` is the id of the operation at which the replay
- * failed. Another order may still be valid.
- * - `untold`: the replay was skipped, because too few operations have a recorded position.
+ * - `none`: the recorded order is invalid. `failedOpId` is the id of the operation at which the
+ * replay failed. Another order may still be valid.
+ * - `skipped`: the replay was skipped, because too few operations have a recorded position.
  */
 export type RecordedOrderOutcome =
   | { readonly kind: "order" }
-  | { readonly kind: "none"; readonly suspect: number }
-  | { readonly kind: "untold" };
+  | { readonly kind: "none"; readonly failedOpId: number }
+  | { readonly kind: "skipped" };
 
 /**
  * Replays the operations in the order of their recorded positions, and checks that this order
@@ -43,14 +43,14 @@ export function replayRecordedOrder(
     else unpositionedWrites.push(opId);
   }
   // If most writes have no position, the replay would be guesswork.
-  if (unpositionedWrites.length > positioned.length) return { kind: "untold" };
+  if (unpositionedWrites.length > positioned.length) return { kind: "skipped" };
   const order = orderByPosition(table, positioned, positionOf);
   const replay = new Replay(compiled, partition, {
     positioned: order,
     unpositionedReads,
     unpositionedWrites,
   });
-  return replay.run() ? { kind: "order" } : { kind: "none", suspect: replay.failedOpId };
+  return replay.run() ? { kind: "order" } : { kind: "none", failedOpId: replay.failedOpId };
 }
 
 /**
@@ -76,8 +76,12 @@ function isMisorderedTie(table: OperationTable, first: number, second: number): 
     table.logPosition[first] ?? -1,
     table.logPosition[second] ?? -1,
   ];
-  const isShared = firstPosition === secondPosition && firstPosition !== -1;
-  return areBothWrites && isShared && (table.revision[first] ?? 0) > (table.revision[second] ?? 0);
+  const haveSamePosition = firstPosition === secondPosition && firstPosition !== -1;
+  return (
+    areBothWrites &&
+    haveSamePosition &&
+    (table.revision[first] ?? 0) > (table.revision[second] ?? 0)
+  );
 }
 
 function sortTiesByRevision(table: OperationTable, order: readonly number[]): readonly number[] {

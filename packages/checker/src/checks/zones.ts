@@ -27,11 +27,11 @@ interface Zone {
   /** The latest call time among the value's write and reads. */
   lastCallTime: number;
   lastCallOpId: number;
-  writer: number;
+  writeOpId: number;
 }
 
-/** A placeholder `writer` for the key's initial value, which no operation wrote. */
-const INITIAL_WRITER = -2;
+/** A placeholder `writeOpId` for the key's initial value, which no operation wrote. */
+const INITIAL_VALUE_OP_ID = -2;
 const NO_OP_ID = -1;
 
 /**
@@ -48,10 +48,12 @@ export function checkZones(compiled: CompiledHistory, partition: Partition): Zon
   const zones = buildZones(compiled, partition);
   if (zones === null) return { kind: "notApplicable" };
   const { table } = compiled;
-  for (const { writer, firstEndTime, firstEndOpId, lastCallOpId } of zones) {
-    if (writer === NO_OP_ID) return { kind: "none", opIds: [lastCallOpId] };
-    if (writer === INITIAL_WRITER || firstEndTime >= (table.callTime[writer] ?? 0)) continue;
-    return { kind: "none", opIds: [writer, firstEndOpId] };
+  for (const { writeOpId, firstEndTime, firstEndOpId, lastCallOpId } of zones) {
+    if (writeOpId === NO_OP_ID) return { kind: "none", opIds: [lastCallOpId] };
+    if (writeOpId === INITIAL_VALUE_OP_ID || firstEndTime >= (table.callTime[writeOpId] ?? 0)) {
+      continue;
+    }
+    return { kind: "none", opIds: [writeOpId, firstEndOpId] };
   }
   const conflict = findConflict(zones);
   if (conflict === null) {
@@ -61,8 +63,8 @@ export function checkZones(compiled: CompiledHistory, partition: Partition): Zon
 }
 
 /** The ids of the zone's write, and of the operations that set the zone's two bounds. */
-function definingOps({ writer, firstEndOpId, lastCallOpId }: Zone): number[] {
-  return [writer, firstEndOpId, lastCallOpId].filter((opId) => opId >= 0);
+function definingOps({ writeOpId, firstEndOpId, lastCallOpId }: Zone): number[] {
+  return [writeOpId, firstEndOpId, lastCallOpId].filter((opId) => opId >= 0);
 }
 
 /** Finds two values, each of which would have to precede the other. */
@@ -103,7 +105,7 @@ function buildZones(compiled: CompiledHistory, partition: Partition): Zone[] | n
   zones[initial === ABSENT ? absentZoneIndex : initial - firstValueId] = {
     ...newZone(),
     firstEndTime: -Infinity,
-    writer: INITIAL_WRITER,
+    writeOpId: INITIAL_VALUE_OP_ID,
   };
   for (let opId = firstOpId; opId < endOpId; opId++) {
     if (isExcludedFromSearch(table, opId)) continue;
@@ -116,7 +118,7 @@ function buildZones(compiled: CompiledHistory, partition: Partition): Zone[] | n
 }
 
 function newZone(): Zone {
-  const opIds = { firstEndOpId: NO_OP_ID, lastCallOpId: NO_OP_ID, writer: NO_OP_ID };
+  const opIds = { firstEndOpId: NO_OP_ID, lastCallOpId: NO_OP_ID, writeOpId: NO_OP_ID };
   return { firstEndTime: Infinity, lastCallTime: -Infinity, ...opIds };
 }
 
@@ -124,8 +126,8 @@ function newZone(): Zone {
 function tryAddToZone(zone: Zone, table: OperationTable, opId: number): boolean {
   const access = table.firstAccess[opId] ?? 0;
   if (table.accessKind[access] === ACCESS_WRITE) {
-    if (zone.writer !== NO_OP_ID || (table.accessValue[access] ?? 0) < 0) return false;
-    zone.writer = opId;
+    if (zone.writeOpId !== NO_OP_ID || (table.accessValue[access] ?? 0) < 0) return false;
+    zone.writeOpId = opId;
   }
   const end = table.endTime[opId] ?? 0;
   const call = table.callTime[opId] ?? 0;

@@ -155,7 +155,7 @@ export interface WatchAnswer {
   readonly throughRevision?: number;
 }
 
-interface AnswerOf {
+interface AnswerByKind {
   readonly get: GetAnswer;
   readonly put: WriteAnswer;
   readonly delete: WriteAnswer;
@@ -184,7 +184,7 @@ interface OkOperation<Body extends HistoryOperationBody> extends OperationBase<B
   readonly outcome: "ok";
   /** The end time of the operation, taken after the reply arrived, in µs. Must not be before `call`. */
   readonly return: number;
-  readonly result: AnswerOf[Body["kind"]];
+  readonly result: AnswerByKind[Body["kind"]];
   /**
    * For a write, the log index at which it took effect. For a read, the log index of the state that
    * it read. With these indexes, the checker can replay the operations in log order, in linear

@@ -23,7 +23,7 @@ export function readOperation(reader: FieldReader, fields: Fields): Operation {
   reader.allowOnly(fields, OPERATION_FIELDS, "");
   const client = reader.text(fields["client"], "client");
   const call = reader.time(fields["call"], "call");
-  const op = readBody(reader, fields["op"]);
+  const op = readOperationBody(reader, fields["op"]);
   const outcome = fields["outcome"];
   if (outcome === "info") {
     return { client, call, op, outcome, ...readOptionalReturn(reader, fields) } as Operation;
@@ -46,7 +46,7 @@ function readOptionalReturn(reader: FieldReader, fields: Fields): { readonly ret
     : { return: reader.time(returnTime, "return") };
 }
 
-function readBody(reader: FieldReader, value: unknown): HistoryOperationBody {
+function readOperationBody(reader: FieldReader, value: unknown): HistoryOperationBody {
   const op = reader.object(value, "op");
   const { kind } = op as { readonly kind?: unknown };
   switch (kind) {

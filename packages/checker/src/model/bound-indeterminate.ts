@@ -16,7 +16,7 @@ interface ValueUsage {
    * For each key, whether some result may depend on a write whose value nobody read. For example,
    * the result shows only that the key exists, or that the key does not have a given value.
    */
-  readonly anyWriteMatters: Uint8Array;
+  readonly mustKeepUnreadWrites: Uint8Array;
   /** For each key, whether a completed operation saw that the key is absent. */
   readonly isReadAsAbsent: Uint8Array;
 }
@@ -70,7 +70,7 @@ function collectValueUsage(
   const usage: ValueUsage = {
     writerCounts: new Int32Array(endValueId - firstValueId),
     firstReadEnd: new Float64Array(endValueId - firstValueId).fill(Infinity),
-    anyWriteMatters: new Uint8Array(endKeyIndex - firstKeyIndex),
+    mustKeepUnreadWrites: new Uint8Array(endKeyIndex - firstKeyIndex),
     isReadAsAbsent: new Uint8Array(endKeyIndex - firstKeyIndex),
   };
   for (let keyIndex = firstKeyIndex; keyIndex < endKeyIndex; keyIndex++) {
@@ -114,15 +114,15 @@ function recordAccess(
       if (value >= 0) usage.writerCounts[valueIndex] = (usage.writerCounts[valueIndex] ?? 0) + 1;
       break;
     case ACCESS_MISMATCH:
-      usage.anyWriteMatters[keyIndex] = 1;
+      usage.mustKeepUnreadWrites[keyIndex] = 1;
       break;
     case ACCESS_MATCH:
-      if (value === PRESENT) usage.anyWriteMatters[keyIndex] = 1;
+      if (value === PRESENT) usage.mustKeepUnreadWrites[keyIndex] = 1;
       if (value === ABSENT) usage.isReadAsAbsent[keyIndex] = 1;
       // This operation's own outcome is unknown, so it may or may not have observed the value. It
       // therefore proves nothing about when the value was written. But it may depend on a write to
       // this key, so no such write may be dropped.
-      if (value >= 0 && table.required[opId] === 0) usage.anyWriteMatters[keyIndex] = 1;
+      if (value >= 0 && table.required[opId] === 0) usage.mustKeepUnreadWrites[keyIndex] = 1;
       if (value >= 0 && table.required[opId] === 1) {
         usage.firstReadEnd[valueIndex] = Math.min(
           usage.firstReadEnd[valueIndex] ?? Infinity,
@@ -185,7 +185,7 @@ function hasOnlyUnobservedWrites(
     const value = table.accessValue[access] ?? 0;
     const valueIndex = value - partition.firstValueId;
     const keyIndex = (table.accessKeyIndex[access] ?? 0) - partition.firstKeyIndex;
-    if (usage.anyWriteMatters[keyIndex] === 1) return false;
+    if (usage.mustKeepUnreadWrites[keyIndex] === 1) return false;
     const isValueRead =
       value === ABSENT
         ? usage.isReadAsAbsent[keyIndex] === 1

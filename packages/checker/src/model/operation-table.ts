@@ -226,11 +226,11 @@ export class OperationTable {
     }
     // Deleting a key that may be absent may change nothing. The reported revision is then the
     // store's current revision, not a new revision of the key.
-    const isKeyRevision =
+    const isNewRevisionOfKey =
       revision !== NO_REVISION && (current !== UNKNOWN_VALUE || value !== ABSENT);
-    if (isKeyRevision && revision <= bound) return false;
+    if (isNewRevisionOfKey && revision <= bound) return false;
     values[keyIndex] = value;
-    if (!isKeyRevision) revisions[keyIndex] = unknownRevisionAbove(bound);
+    if (!isNewRevisionOfKey) revisions[keyIndex] = unknownRevisionAbove(bound);
     else revisions[keyIndex] = value === ABSENT ? unknownRevisionAbove(revision) : revision;
     return true;
   }

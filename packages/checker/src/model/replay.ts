@@ -214,14 +214,14 @@ export class Replay {
       }
     }
     const opIds = [...candidates];
-    const readByOp = opIds.filter((one) => this.#isReadBy(one, opId));
-    const notReadByOp = opIds.filter((one) => !this.#isReadBy(one, opId));
+    const writesReadByOp = opIds.filter((one) => this.#isReadBy(one, opId));
+    const otherWrites = opIds.filter((one) => !this.#isReadBy(one, opId));
     // A write is marked `required` if it is known to have taken effect, for example because another
     // operation read its value. Try such writes last, because that other operation may need the
     // write later.
-    const optional = notReadByOp.filter((one) => table.required[one] === 0);
-    const observed = notReadByOp.filter((one) => table.required[one] === 1);
-    return [...readByOp, ...optional, ...observed].slice(0, CANDIDATE_WRITES_MAX);
+    const optionalWrites = otherWrites.filter((one) => table.required[one] === 0);
+    const requiredWrites = otherWrites.filter((one) => table.required[one] === 1);
+    return [...writesReadByOp, ...optionalWrites, ...requiredWrites].slice(0, CANDIDATE_WRITES_MAX);
   }
 
   /** Whether `candidate` writes a value that `opId` observes. */

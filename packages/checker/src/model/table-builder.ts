@@ -78,7 +78,7 @@ export class TableBuilder {
     const { op } = operation;
     const end = operation.outcome === "ok" ? operation.return : Infinity;
     if (op.kind === "txn" && operation.outcome === "info") {
-      this.#addUnknownTransaction(op, historyIndex, operation.call);
+      this.#addTransactionWithUnknownOutcome(op, historyIndex, operation.call);
       return;
     }
     const opId = this.#table.addOperation(historyIndex, operation.call, end);
@@ -198,20 +198,20 @@ export class TableBuilder {
   }
 
   #addTransaction(opId: number, op: TransactionOperation, answer: TransactionAnswer): void {
-    const guards = new AccessList();
-    const effects = new Map<number, readonly [value: number, revision: number]>();
+    const conditions = new AccessList();
+    const lastWriteByKey = new Map<number, readonly [value: number, revision: number]>();
     const steps = answer.succeeded ? op.success : op.failure;
     steps.forEach((step, at) => {
       const reply = answer.results?.[at];
-      this.#addStep(step, reply, answer.revision, { guards, effects });
+      this.#addStep(step, reply, answer.revision, { conditions, lastWriteByKey });
     });
     if (answer.succeeded) this.#addCompares(op, ACCESS_MATCH);
-    else if (op.compares.length === 0) guards.add(0, IMPOSSIBLE, NO_REVISION);
-    for (const [keyIndex, value, revision] of guards.accesses) {
+    else if (op.compares.length === 0) conditions.add(0, IMPOSSIBLE, NO_REVISION);
+    for (const [keyIndex, value, revision] of conditions.accesses) {
       this.#table.addAccess(ACCESS_MATCH, keyIndex, value, revision);
     }
     if (!answer.succeeded) this.#addCompares(op, ACCESS_MISMATCH);
-    for (const [keyIndex, [value, revision]] of effects) {
+    for (const [keyIndex, [value, revision]] of lastWriteByKey) {
       this.#table.addAccess(ACCESS_WRITE, keyIndex, value, revision);
       if (value !== ABSENT) this.#table.revision[opId] = Math.max(revision, NO_REVISION);
     }
@@ -221,35 +221,40 @@ export class TableBuilder {
     step: TransactionStep,
     reply: GetAnswer | WriteAnswer | undefined,
     revision: number | undefined,
-    { guards, effects }: BranchAccesses,
+    { conditions, lastWriteByKey }: BranchAccesses,
   ): void {
     const keyIndex = this.#keyGroups.keyIndexOf(step.key);
-    const earlierWrite = effects.get(keyIndex);
+    const earlierWrite = lastWriteByKey.get(keyIndex);
     if (step.kind === "get") {
       if (reply === undefined || !("value" in reply)) return;
       const [value, rank] = this.#encodeRead(keyIndex, reply);
       // A get observes the writes of earlier steps.
-      if (earlierWrite === undefined) guards.add(keyIndex, value, rank);
-      else if (earlierWrite[0] !== value) guards.add(keyIndex, IMPOSSIBLE, NO_REVISION);
+      if (earlierWrite === undefined) conditions.add(keyIndex, value, rank);
+      else if (earlierWrite[0] !== value) conditions.add(keyIndex, IMPOSSIBLE, NO_REVISION);
       return;
     }
     const answer = (reply ?? {}) as WriteAnswer;
     const existed = answer.created === undefined ? answer.deleted : !answer.created;
     if (existed !== undefined) {
-      if (earlierWrite === undefined) guards.add(keyIndex, existed ? PRESENT : ABSENT, NO_REVISION);
-      else if ((earlierWrite[0] !== ABSENT) !== existed) {
-        guards.add(keyIndex, IMPOSSIBLE, NO_REVISION);
+      if (earlierWrite === undefined) {
+        conditions.add(keyIndex, existed ? PRESENT : ABSENT, NO_REVISION);
+      } else if ((earlierWrite[0] !== ABSENT) !== existed) {
+        conditions.add(keyIndex, IMPOSSIBLE, NO_REVISION);
       }
     }
     const value = step.kind === "put" ? this.internValue(keyIndex, step.value) : ABSENT;
-    effects.set(keyIndex, [value, this.#rankOrNoRevision(revision ?? answer.revision)]);
+    lastWriteByKey.set(keyIndex, [value, this.#rankOrNoRevision(revision ?? answer.revision)]);
   }
 
   /**
    * Adds a transaction whose outcome is unknown. Either branch may have run, or neither, so each
    * branch that writes is added as a separate, optional operation.
    */
-  #addUnknownTransaction(op: TransactionOperation, historyIndex: number, callTime: number): void {
+  #addTransactionWithUnknownOutcome(
+    op: TransactionOperation,
+    historyIndex: number,
+    callTime: number,
+  ): void {
     const opIds: number[] = [];
     for (const succeeded of [true, false]) {
       const steps = succeeded ? op.success : op.failure;
@@ -299,12 +304,12 @@ export class TableBuilder {
 }
 
 /**
- * The accesses of one branch of a transaction. `guards` holds the conditions that the keys must
- * meet before the branch runs. `effects` holds the branch's last write to each key.
+ * The accesses of one branch of a transaction. `conditions` holds the conditions that the keys must
+ * meet before the branch runs. `lastWriteByKey` holds the branch's last write to each key.
  */
 interface BranchAccesses {
-  readonly guards: AccessList;
-  readonly effects: Map<number, readonly [value: number, revision: number]>;
+  readonly conditions: AccessList;
+  readonly lastWriteByKey: Map<number, readonly [value: number, revision: number]>;
 }
 
 class AccessList {

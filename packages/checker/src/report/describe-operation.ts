@@ -12,7 +12,7 @@ import type {
   WriteAnswer,
 } from "../format/operation.ts";
 
-const SHOWN_MAX_CHARACTERS = 24;
+const MAX_DISPLAY_LENGTH = 24;
 
 /** Formats bytes for display: truncated text, or a length and truncated base64. */
 export function describeBytes(bytes: HistoryBytes | null): string {
@@ -25,7 +25,7 @@ export function describeBytes(bytes: HistoryBytes | null): string {
 }
 
 function truncate(text: string): string {
-  return text.length <= SHOWN_MAX_CHARACTERS ? text : `${text.slice(0, SHOWN_MAX_CHARACTERS - 1)}…`;
+  return text.length <= MAX_DISPLAY_LENGTH ? text : `${text.slice(0, MAX_DISPLAY_LENGTH - 1)}…`;
 }
 
 /**

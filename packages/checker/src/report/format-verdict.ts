@@ -122,7 +122,7 @@ function drawTimeline(
     lines.push({ operation, label: "  ·" });
   }
   lines.sort((a, b) => a.operation.call - b.operation.call);
-  const drawn = drawLines(lines);
+  const drawn = drawRows(lines);
   const omittedCount = operations.length + writers.length - lines.length;
   return omittedCount === 0 ? drawn : [...drawn, `  and ${omittedCount} more operations`];
 }
@@ -132,7 +132,7 @@ function rowLabel(at: number): string {
   return at < 26 ? letter : `${letter}${Math.floor(at / 26)}`;
 }
 
-function drawLines(lines: readonly TimelineRow[]): string[] {
+function drawRows(lines: readonly TimelineRow[]): string[] {
   const columnOf = timeColumns(lines.map(({ operation }) => operation));
   const firstCallTime = Math.min(...lines.map(({ operation }) => operation.call));
   const table = lines.map(({ label, operation }) => {

@@ -74,7 +74,7 @@ export class OrderSearch {
   #longestOrder: Int32Array = new Int32Array(0);
   #longestOrderState = 0;
   /** The index of the event at which the search could not extend `#longestOrder`, or -1. */
-  #longestOrderEvent = -1;
+  #longestOrderDeadEndIndex = -1;
 
   /**
    * `memo` selects how visited search states are remembered. With `"exact"`, they are stored in
@@ -294,14 +294,17 @@ export class OrderSearch {
   #recordDeadEnd(at: number): void {
     if (at !== this.#head && at > this.furthestEvent) this.furthestEvent = at;
     const reachedEvent = at === this.#head ? this.problem.events.length : at;
-    if (reachedEvent < this.#longestOrderEvent) return;
-    if (reachedEvent === this.#longestOrderEvent && this.#depth <= this.#longestOrder.length) {
+    if (reachedEvent < this.#longestOrderDeadEndIndex) return;
+    if (
+      reachedEvent === this.#longestOrderDeadEndIndex &&
+      this.#depth <= this.#longestOrder.length
+    ) {
       return;
     }
     // Do not record the longest order for a large problem, because copying the order would cost
     // more than the search.
     if (this.problem.opIds.length > 4096) return;
-    this.#longestOrderEvent = reachedEvent;
+    this.#longestOrderDeadEndIndex = reachedEvent;
     this.#longestOrder = this.#stackOpIndex.slice(0, this.#depth);
     this.#longestOrderState = this.#state;
   }

@@ -32,8 +32,8 @@ const SEARCHES_MAX = 2_000;
  * fails at an operation, that operation is suspected of being part of a contradiction. The search
  * near the suspected operation looks back over at most this many operations.
  */
-const SUSPECT_OPS_MAX = 4_096;
-const STEPS_PER_SUSPECT = 20_000;
+const LOOKBACK_OPS_MAX = 4_096;
+const STEPS_PER_LOOKBACK_SEARCH = 20_000;
 
 /**
  * Where to look for a contradiction.
@@ -94,7 +94,7 @@ class Shrinker {
    */
   #findNearSuspect(suspect: number): readonly ChosenOperation[] | null {
     const prefix = this.#opsUntil(this.#compiled.table.endTime[suspect] ?? 0);
-    const shortest = this.#shortestSuffix(prefix, SUSPECT_OPS_MAX, STEPS_PER_SUSPECT);
+    const shortest = this.#shortestSuffix(prefix, LOOKBACK_OPS_MAX, STEPS_PER_LOOKBACK_SEARCH);
     return shortest === prefix ? null : shortest;
   }
 
@@ -197,9 +197,9 @@ class Shrinker {
     const chosen: ChosenOperation[] = [];
     for (const { opId, required } of ops) {
       if (required && (table.endTime[opId] ?? 0) < time) continue;
-      const isInside = (table.callTime[opId] ?? 0) >= time;
+      const startsInWindow = (table.callTime[opId] ?? 0) >= time;
       // A write that was in flight at `time` may already have taken effect, so it becomes optional.
-      if (isInside) chosen.push({ opId, required });
+      if (startsInWindow) chosen.push({ opId, required });
       else if (table.readOnly[opId] === 0) chosen.push({ opId, required: false });
     }
     return chosen;

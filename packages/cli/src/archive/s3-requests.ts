@@ -52,7 +52,7 @@ const DEFAULT_TIMING: S3Timing = {
   idleTimeoutMs: 10_000,
   retryDelaysMs: [50, 400, 1000, 2000, 4000, 4000, 8000, 10_000, 15_000, 15_000],
 };
-const UNCONDITIONAL_RETRIES = 2;
+const RETRIES_MIN = 2;
 const PROXY_AUTHENTICATION_REQUIRED = 407;
 
 /** S3 error codes that are worth a retry, even though their HTTP status is below 500. */
@@ -108,13 +108,13 @@ export class S3Requests {
       this.#signal?.throwIfAborted();
       const retryDelayMs = this.#timing.retryDelaysMs[attempt];
       if (outcome.failure !== "unreachable" || retryDelayMs === undefined) throw outcome;
-      if (attempt >= UNCONDITIONAL_RETRIES && !this.#shouldKeepRetrying(request)) throw outcome;
+      if (attempt >= RETRIES_MIN && !this.#shouldKeepRetrying(request)) throw outcome;
       await pause(retryDelayMs, null, { signal: this.#signal }).catch(() => null);
     }
   }
 
   /**
-   * Whether to keep retrying after the first `UNCONDITIONAL_RETRIES`. False if the server has never
+   * Whether to keep retrying after the first `RETRIES_MIN`. False if the server has never
    * replied, since its address is probably wrong. Also false with `failsFast`, unless the request
    * sends one part of a multipart upload, where giving up would waste the parts already sent.
    */

@@ -51,14 +51,16 @@ export class LoadGenerator {
    * Runs the load. Calls `request` once per request, with the indexes of the request and of its
    * worker. Both start at 0.
    */
-  async run(request: (number: number, client: number) => Promise<unknown>): Promise<LoadResult> {
+  async run(
+    request: (requestIndex: number, workerIndex: number) => Promise<unknown>,
+  ): Promise<LoadResult> {
     const { clients, total } = this.#plan;
     const cpuUsageAtStart = process.cpuUsage();
     const beganMs = performance.now();
-    const clientRuns = Array.from({ length: Math.min(clients, total) }, (_, client) =>
-      this.#runClient((number) => request(number, client), beganMs),
+    const workers = Array.from({ length: Math.min(clients, total) }, (_, workerIndex) =>
+      this.#runWorker((requestIndex) => request(requestIndex, workerIndex), beganMs),
     );
-    await Promise.all(clientRuns);
+    await Promise.all(workers);
     const tookMs = performance.now() - beganMs;
     const { user, system } = process.cpuUsage(cpuUsageAtStart);
     return {
@@ -70,7 +72,10 @@ export class LoadGenerator {
     };
   }
 
-  async #runClient(request: (number: number) => Promise<unknown>, beganMs: number): Promise<void> {
+  async #runWorker(
+    request: (requestIndex: number) => Promise<unknown>,
+    beganMs: number,
+  ): Promise<void> {
     const { total, signal } = this.#plan;
     while (this.#startedCount < total) {
       signal.throwIfAborted();

@@ -116,7 +116,7 @@ export function readGlobalOptions(program: Command, environment: Environment): G
       isFromFlag: isOnCommandLine(name),
     };
   };
-  const givenTimeoutMs = isOnCommandLine("timeout")
+  const explicitTimeoutMs = isOnCommandLine("timeout")
     ? raw.timeout
     : environmentValue(environment, "QUORATE_TIMEOUT", parseTimeoutArgument);
   return {
@@ -131,13 +131,13 @@ export function readGlobalOptions(program: Command, environment: Environment): G
       checkClusterName,
     ),
     isClusterNameFromFlag: isOnCommandLine("name"),
-    givenTimeoutMs,
+    givenTimeoutMs: explicitTimeoutMs,
     /**
      * The timeout that the user set, or else the default. The default is longer if the cluster runs
      * in slow mode.
      */
     get timeoutMs() {
-      return givenTimeoutMs ?? scaleIfSlow(raw.timeout);
+      return explicitTimeoutMs ?? scaleIfSlow(raw.timeout);
     },
     output: readFlagOrEnvironment("output", raw.output, "QUORATE_OUTPUT", parseOutputArgument),
     hex: raw.hex,

@@ -49,7 +49,7 @@ function printerFor(processContext: ProcessContext, options: GlobalOptions, hint
   const { stdout, stderr, environment } = processContext;
   const { color, quiet, verbose } = options;
   if (options.endpoints !== null) hints.setEndpoints(options.endpoints);
-  hints.setAccessFlags(credentialFlags(options));
+  hints.setCredentialFlags(credentialFlags(options));
   const { clusterName } = options;
   if (clusterName !== null && clusterName !== CLUSTER_NAME_DEFAULT) hints.setCluster(clusterName);
   return new Printer({
@@ -202,7 +202,7 @@ interface FailureContext {
  * Reads the global options that are needed to print an error. This must not throw. If an
  * environment variable is invalid, retries with only `QUORATE_OUTPUT`, and then with no variables.
  */
-function optionsForFailure({ program, processContext }: FailureContext): GlobalOptions {
+function readOptionsForErrorOutput({ program, processContext }: FailureContext): GlobalOptions {
   const { environment } = processContext;
   for (const variables of [environment, { QUORATE_OUTPUT: environment["QUORATE_OUTPUT"] }]) {
     try {
@@ -216,7 +216,11 @@ function optionsForFailure({ program, processContext }: FailureContext): GlobalO
 
 function reportFailure(error: unknown, context: FailureContext): number {
   const commandError = toCommandError(error, context.program);
-  const printer = printerFor(context.processContext, optionsForFailure(context), context.hints);
+  const printer = printerFor(
+    context.processContext,
+    readOptionsForErrorOutput(context),
+    context.hints,
+  );
   const exitCode = exitCodeOf(commandError.code);
   printError(printer, commandError, exitCode);
   const isUnexpected = commandError.code === "failed" && commandError.cause !== undefined;

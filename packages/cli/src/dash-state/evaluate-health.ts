@@ -116,8 +116,8 @@ function trackPartition(state: ClusterState, before: ClusterState, atMs: number)
   // healing. The feed should still show the healing first. The feed sorts causes before their
   // effects, so use `establishes` to mark this line as the cause of each node's rejoining.
   const establishes = before.cutOffNodeIds.map(OBSERVED_FACTS.rejoined);
-  const origin = { node: null, clusterId: state.report.clusterId, establishes };
-  return { ...state, cutOffNodeIds, feed: appendNote(state.feed, note, atMs, origin) };
+  const causalInfo = { node: null, clusterId: state.report.clusterId, establishes };
+  return { ...state, cutOffNodeIds, feed: appendNote(state.feed, note, atMs, causalInfo) };
 }
 
 /**

@@ -68,8 +68,8 @@ export class RewindBuffer {
   /** The moment `steps` after `from` (before it, if negative), clamped to those that are kept. */
   stepFrom(from: ClusterMoment, steps: number): ClusterMoment {
     const position = this.indexAt(from.atMs);
-    const isSteppingBackFromUnstored = steps < 0 && this.#moments[position]?.atMs !== from.atMs;
-    const targetPosition = position + steps + (isSteppingBackFromUnstored ? 1 : 0);
+    const stepsBackFromBetweenMoments = steps < 0 && this.#moments[position]?.atMs !== from.atMs;
+    const targetPosition = position + steps + (stepsBackFromBetweenMoments ? 1 : 0);
     const found =
       this.#moments[Math.max(0, Math.min(targetPosition, this.#moments.length - 1))] ?? from;
     return steps > 0 && found.atMs < from.atMs ? from : found;

@@ -204,12 +204,12 @@ function rowOf(
     progress: progressOf(peer),
     localNode,
     ...describeOutage(state, isLive ? null : link, nowMs),
-    ...(condition === "starting" ? { unavailabilityNote: startNoteOf(localNode) } : {}),
+    ...(condition === "starting" ? { unavailabilityNote: describeStartupProgress(localNode) } : {}),
   };
 }
 
 /** For example `43 %: loading its snapshot`. */
-function startNoteOf(local: LocalNode | null): string | null {
+function describeStartupProgress(local: LocalNode | null): string | null {
   const starting = local?.starting;
   return starting === undefined ? null : `${starting.percent} %: ${starting.doing}`;
 }

@@ -151,7 +151,12 @@ function applyReport(
       );
     case "state": {
       const { status, via } = report;
-      const current = warnIfNoDirectLink(forgetIfRebuilt(state, link, status), link, report, atMs);
+      const current = warnIfNoDirectLink(
+        resetStateIfClusterRebuilt(state, link, status),
+        link,
+        report,
+        atMs,
+      );
       const currentLink = { ...(current.links.get(link.address) ?? link), via };
       return reportRebuild(applyStatus(current, currentLink, status, atMs), status, atMs);
     }
@@ -290,13 +295,13 @@ function endLink(
   // When a node dies, its peers report the loss before the dashboard's reconnect is refused. The
   // feed should still show "node is down" first. The feed sorts causes before their effects, so use
   // `establishes` to mark this line as the cause of the peers' events.
-  const origin =
+  const causalInfo =
     linkState === "refused"
       ? { ...reporterOf(link), establishes: [OBSERVED_FACTS.down(link.nodeId)] }
       : null;
   return {
     ...updated,
-    feed: appendNote(updated.feed, lostContactNote(updated, next, atMs), atMs, origin),
+    feed: appendNote(updated.feed, lostContactNote(updated, next, atMs), atMs, causalInfo),
   };
 }
 
@@ -373,7 +378,11 @@ function withLink(state: ClusterState, link: NodeLink): ClusterState {
  * created again. A rebuild is assumed when `status` shows a new data directory id (`incarnation`)
  * and no other node is still connected.
  */
-function forgetIfRebuilt(state: ClusterState, link: NodeLink, status: NodeStatus): ClusterState {
+function resetStateIfClusterRebuilt(
+  state: ClusterState,
+  link: NodeLink,
+  status: NodeStatus,
+): ClusterState {
   const links = [...state.links.values()];
   // Find a status from the old cluster to compare with. The new cluster may use other ports, so
   // look at the links in state `refused` as well as this link. A new local cluster may also use
@@ -438,7 +447,12 @@ function reportRebuild(state: ClusterState, { clusterId }: NodeStatus, atMs: num
   );
   if (2 * votersWithNewData.size <= votersBeforeRebuild.size && !hasLeader) return state;
   const text = "was rebuilt: earlier events belong to the old cluster";
-  const origin = { node: null, clusterId, establishes: [OBSERVED_FACTS.rebuilt] };
-  const feed = appendNote(state.feed, { subject: null, severity: "warning", text }, atMs, origin);
+  const causalInfo = { node: null, clusterId, establishes: [OBSERVED_FACTS.rebuilt] };
+  const feed = appendNote(
+    state.feed,
+    { subject: null, severity: "warning", text },
+    atMs,
+    causalInfo,
+  );
   return { ...state, votersBeforeRebuild: null, feed };
 }

@@ -62,8 +62,11 @@ export function openStreams(
     onDisconnect: (address, error, failures) => {
       const backoffMs = Math.min(retryMaxMs, RETRY_MIN_MS * 2 ** Math.min(failures, 10));
       const delayMs = backoffMs * (0.75 + Math.random() / 2);
-      const ended = { problem: classifyStreamError(error), retryAtMs: nowMs() + delayMs };
-      dispatch({ kind: "link", address, report: { kind: "ended", ...ended } });
+      const disconnectDetails = {
+        problem: classifyStreamError(error),
+        retryAtMs: nowMs() + delayMs,
+      };
+      dispatch({ kind: "link", address, report: { kind: "ended", ...disconnectDetails } });
       return delayMs;
     },
   });

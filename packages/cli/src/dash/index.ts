@@ -24,15 +24,15 @@ export type { DashOptions } from "./options.ts";
  * - 129, 130, 131 or 143: the process received SIGHUP, SIGINT, SIGQUIT or SIGTERM.
  */
 export async function runDash(options: DashOptions): Promise<number | "tour"> {
-  const plainReason = options.once ? null : plainOutputReason(options);
+  const reasonForPlainOutput = options.once ? null : plainOutputReason(options);
   // Load past events only for the full-screen dashboard. Plain output prints events as they arrive,
   // so past events would appear out of order.
-  const runtime = new DashRuntime(options, plainReason === null);
+  const runtime = new DashRuntime(options, reasonForPlainOutput === null);
   try {
     if (options.once) return await runOnce(runtime, options);
-    if (plainReason === null) return await runFullScreen(runtime, options);
-    if (plainReason !== "") {
-      options.stderr.write(`note: ${plainReason}: printing events as lines\n`);
+    if (reasonForPlainOutput === null) return await runFullScreen(runtime, options);
+    if (reasonForPlainOutput !== "") {
+      options.stderr.write(`note: ${reasonForPlainOutput}: printing events as lines\n`);
     }
     if (options.replay !== undefined) return printReplay(options.replay, options);
     return await runPlain(runtime, options);

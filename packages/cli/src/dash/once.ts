@@ -37,7 +37,7 @@ export async function runOnce(runtime: DashRuntime, options: DashOptions): Promi
     await waitUntil(
       dashboard,
       ONCE_WAIT_MS,
-      () => dashboard.model().view.hasFinishedConnecting && hasPastEvents(dashboard),
+      () => dashboard.model().view.hasFinishedConnecting && hasReceivedEventHistories(dashboard),
     );
   }
   const isReachable =
@@ -58,7 +58,11 @@ export async function runOnce(runtime: DashRuntime, options: DashOptions): Promi
   } else {
     const rows = Math.max(SVG_SIZE.rows, 3 * model.view.rows.length + 16);
     const lines = trimTrailingBlanks(
-      frameLines(withFilledGraphs(model), { ...SVG_SIZE, rows }, { colours: "256", ascii }),
+      frameLines(
+        withTimeAxisFittedToSamples(model),
+        { ...SVG_SIZE, rows },
+        { colours: "256", ascii },
+      ),
     );
     savePicture(renderSvg(lines, SVG_SIZE.columns, `quorate dash: ${clusterName}`));
   }
@@ -88,7 +92,7 @@ function sampledMs(samples: readonly TrafficSample[]): number {
  * rounded down to an even number of seconds, so that the label in the middle of the axis is a whole
  * number.
  */
-function withFilledGraphs(model: ScreenModel): ScreenModel {
+function withTimeAxisFittedToSamples(model: ScreenModel): ScreenModel {
   const { view } = model;
   const spanMs = 2000 * Math.floor(sampledMs(view.traffic.samples) / 2000);
   if (spanMs === 0 || spanMs >= TRAFFIC_SPAN_MS - 2000) return model;
@@ -165,7 +169,7 @@ function trimTrailingBlanks(lines: readonly string[]): string[] {
  * dashboard connects. The history is never empty, because a node's startup is an event. So it is
  * enough to check that some event has arrived from each node.
  */
-function hasPastEvents({ cluster }: Dashboard): boolean {
+function hasReceivedEventHistories({ cluster }: Dashboard): boolean {
   const live = [...cluster.links.values()].filter(
     ({ linkState, via }) => linkState === "live" && via === undefined,
   );

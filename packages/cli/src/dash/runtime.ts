@@ -9,7 +9,7 @@ import { abandonedAddresses } from "../dash-state/addresses.ts";
 import { ClusterClient } from "./controls/cluster-client.ts";
 import { DemoLoad } from "./controls/demo-load.ts";
 import type { DashOptions } from "./options.ts";
-import { lookUp, LookupClient } from "./controls/lookups.ts";
+import { lookUp, LookupClientProvider } from "./controls/lookups.ts";
 import type { ClusterSubscriber } from "../cluster/observation/cluster-subscriber.ts";
 import { nowMs, openStreams, createStreamClient } from "../dash-state/stream.ts";
 import type { StatusMessage } from "./controls/ui-state.ts";
@@ -36,7 +36,7 @@ export class DashRuntime {
   /** Finds the elections and writes ("episodes") that the user can replay step by step. */
   readonly #episodes: LiveEpisodes;
   /** Provides the client that reads the selected node's data for the log, node and keys pages. */
-  readonly #lookupClient = new LookupClient(() =>
+  readonly #lookupClient = new LookupClientProvider(() =>
     createStreamClient(this.#clusterClient.endpoints),
   );
   readonly #clusterClient: ClusterClient;
@@ -122,7 +122,7 @@ export class DashRuntime {
     }
     const load = new DemoLoad(() => this.#clusterClient.get());
     this.#demoLoad = load;
-    dashboard.onChange(() => load.setRunning(dashboard.ui.isLoadRunning));
+    dashboard.onChange(() => load.setRunning(dashboard.ui.isDemoLoadRunning));
     this.#timers.push(
       setInterval(() => dashboard.dispatch({ kind: "clock" }), CLOCK_INTERVAL_MS),
       setInterval(() => void this.#updateSubscriptions(), PROCESS_POLL_INTERVAL_MS),

@@ -160,18 +160,18 @@ export class DeploymentFolder {
     if (existingText !== null && (belongsToUser || !mayReplace)) return kept;
     if (belongsToUser) return this.#createOrReplace(path, file.text);
     const [newPath, checksum] = [`${path}.new`, computeChecksum(file.text)];
-    const dotNewText = this.read(newPath);
+    const newFileText = this.read(newPath);
     // An edited `.new` file is never deleted, and is backed up before it is replaced, because the
     // user may be merging their changes in it.
-    const isDotNewEdited =
-      dotNewText !== null && recordedChecksum(dotNewText) !== computeChecksum(dotNewText);
+    const isNewFileEdited =
+      newFileText !== null && recordedChecksum(newFileText) !== computeChecksum(newFileText);
     if (this.conflictsWith(file)) {
-      if (recordedChecksum(dotNewText ?? "") !== checksum) {
-        this.#createOrReplace(newPath, withChecksum(file), isDotNewEdited);
+      if (recordedChecksum(newFileText ?? "") !== checksum) {
+        this.#createOrReplace(newPath, withChecksum(file), isNewFileEdited);
       }
       return { ...kept, newPath };
     }
-    if (dotNewText !== null && !isDotNewEdited) {
+    if (newFileText !== null && !isNewFileEdited) {
       withFileErrors(join(this.path, newPath), "written", () => rmSync(join(this.path, newPath)));
     }
     if (existingText !== null && recordedChecksum(existingText) === checksum) return kept;

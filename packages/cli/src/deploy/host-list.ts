@@ -105,8 +105,8 @@ function normalizeAddress(text: string): Address | null {
 }
 
 function rejectDuplicates(nodes: readonly PlannedNode[]): void {
-  for (const [at, node] of nodes.entries()) {
-    const earlier = nodes.slice(0, at);
+  for (const [index, node] of nodes.entries()) {
+    const earlier = nodes.slice(0, index);
     if (earlier.some(({ address }) => address === node.address)) {
       const [host, port] = [hostOf(node), parseAddress(node.address)?.port ?? DEFAULT_PORT];
       throw new CommandError("usage", `${node.address} is listed twice`, {

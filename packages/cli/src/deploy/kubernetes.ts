@@ -53,9 +53,9 @@ export function planPods(clusterId: string, namespace: string, count: number): P
       why: ["a namespace has 1 to 63 lower-case letters, digits and inner hyphens"],
     });
   }
-  return Array.from({ length: count }, (_, at) => ({
-    name: `${clusterId}-${at}`,
-    address: `${clusterId}-${at}.${clusterId}.${namespace}.svc:${DEFAULT_PORT}`,
+  return Array.from({ length: count }, (_, podIndex) => ({
+    name: `${clusterId}-${podIndex}`,
+    address: `${clusterId}-${podIndex}.${clusterId}.${namespace}.svc:${DEFAULT_PORT}`,
   }));
 }
 

@@ -158,7 +158,7 @@ function hostsPlatform(
     deployment,
     dataDirectory: STATE_FOLDER,
     files: () => [
-      ...unitFiles(deployment, etcdPorts, addsEtcd(deployment, folder)),
+      ...unitFiles(deployment, etcdPorts, enablesEtcdApi(deployment, folder)),
       ARCHIVER_UNIT,
       ARCHIVER_GITIGNORE,
       ...monitoringFiles(deployment, (node) => httpPortOf(node, deployment), "HOST"),
@@ -299,7 +299,7 @@ function imageWarnings(
 }
 
 /** Whether this run enables the etcd API in an existing deployment that had it disabled. */
-export function addsEtcd({ etcdPort }: Deployment, folder: DeploymentFolder): boolean {
+export function enablesEtcdApi({ etcdPort }: Deployment, folder: DeploymentFolder): boolean {
   return etcdPort !== null && folder.settings !== null && configuredEtcdPort(folder) === null;
 }
 

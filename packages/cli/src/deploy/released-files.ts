@@ -50,22 +50,22 @@ function clusterSpecificParts(path: string, text: string, inputs: GeneratorInput
     return systemdUnitParts(path.replace(/\.service$/u, ""), text, inputs);
   }
   if (path === "compose.yaml") return composeParts(inputs);
-  if (path === "kubernetes.yaml") return manifestParts(text, inputs);
+  if (path === "kubernetes.yaml") return kubernetesManifestParts(text, inputs);
   return path === "monitoring/prometheus.yml" ? prometheusParts(inputs) : [];
 }
 
 function systemdUnitParts(unit: string, text: string, { deployment }: GeneratorInputs): string[] {
-  const unitNode = deployment.nodes.find(({ name }) => unit === `quorate-${name}`);
+  const nodeOfUnit = deployment.nodes.find(({ name }) => unit === `quorate-${name}`);
   // A changed etcd API port does not count as an edit, because regenerating the systemd unit keeps
   // that port.
   const etcdListenFlag = / --etcd-listen \d+/u.exec(text)?.[0] ?? "";
   const flags =
-    unitNode === undefined
+    nodeOfUnit === undefined
       ? ""
-      : ` --name ${unitNode.name} --data-dir /var/lib/${unit}${etcdListenFlag}`;
+      : ` --name ${nodeOfUnit.name} --data-dir /var/lib/${unit}${etcdListenFlag}`;
   return [
     `}/quorate.json${flags}\n`,
-    ...(unitNode === undefined ? deployment.nodes : [unitNode]).map(
+    ...(nodeOfUnit === undefined ? deployment.nodes : [nodeOfUnit]).map(
       (node) => `LISTEN=${httpPortOf(node, deployment)}\n`,
     ),
     `=${unit}\n`,
@@ -95,7 +95,10 @@ function composeParts({ deployment: { clusterId, nodes }, keyOwner }: GeneratorI
   ];
 }
 
-function manifestParts(text: string, { deployment, settings }: GeneratorInputs): string[] {
+function kubernetesManifestParts(
+  text: string,
+  { deployment, settings }: GeneratorInputs,
+): string[] {
   const { clusterId, nodes } = deployment;
   const configMapJson = /^ {4}\{\n.*?^ {4}\}\n/msu.exec(text)?.[0];
   const image = /^ +image: ".*"$/mu.exec(text)?.[0];

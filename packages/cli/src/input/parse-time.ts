@@ -112,17 +112,17 @@ function parseInstants(text: string, nowMs: number): number[] | null {
     ? day
     : new Date(todayMs - (day === "today" ? 0 : DAY_MS)).toISOString().slice(0, 10);
   const isoText = `${date}T${formatTimeOfDay(fields)}Z`;
-  const wallClockMs = Date.parse(isoText);
+  const parsedAsUtcMs = Date.parse(isoText);
   // `Date` would turn February 30 into a day in March.
-  if (Number.isNaN(wallClockMs) || new Date(wallClockMs).toISOString() !== isoText) return null;
-  if (zoneMs !== null) return [wallClockMs - zoneMs];
+  if (Number.isNaN(parsedAsUtcMs) || new Date(parsedAsUtcMs).toISOString() !== isoText) return null;
+  if (zoneMs !== null) return [parsedAsUtcMs - zoneMs];
   const offsets = new Set([
-    localOffsetMs(wallClockMs - DAY_MS),
-    localOffsetMs(wallClockMs + DAY_MS),
+    localOffsetMs(parsedAsUtcMs - DAY_MS),
+    localOffsetMs(parsedAsUtcMs + DAY_MS),
   ]);
   return [...offsets]
-    .map((offsetMs) => wallClockMs - offsetMs)
-    .filter((instantMs) => instantMs + localOffsetMs(instantMs) === wallClockMs);
+    .map((offsetMs) => parsedAsUtcMs - offsetMs)
+    .filter((instantMs) => instantMs + localOffsetMs(instantMs) === parsedAsUtcMs);
 }
 
 /**

@@ -38,13 +38,13 @@ export function lineDiff(before: readonly string[], after: readonly string[]): D
     ),
     ...withSign(" ", before.slice(before.length - commonSuffixLength)),
   ];
-  const isShown = (at: number): boolean =>
+  const isShown = (lineIndex: number): boolean =>
     lines
-      .slice(Math.max(0, at - CONTEXT_LINES), at + CONTEXT_LINES + 1)
+      .slice(Math.max(0, lineIndex - CONTEXT_LINES), lineIndex + CONTEXT_LINES + 1)
       .some(({ sign }) => sign !== " ");
-  return lines.flatMap((line, at): DiffLine[] => {
-    if (isShown(at)) return [line];
-    return at === 0 || isShown(at - 1) ? [{ sign: "…", text: "" }] : [];
+  return lines.flatMap((line, lineIndex): DiffLine[] => {
+    if (isShown(lineIndex)) return [line];
+    return lineIndex === 0 || isShown(lineIndex - 1) ? [{ sign: "…", text: "" }] : [];
   });
 }
 

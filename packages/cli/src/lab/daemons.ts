@@ -7,7 +7,10 @@ import { claimPorts, type PortClaim } from "@quorate/wire/net";
 
 import { CommandError } from "../shell/errors.ts";
 import { withFileErrors } from "../shell/file-failure.ts";
-import { childDaemonProgram, daemonEnvironment } from "../local-cluster/processes/node-process.ts";
+import {
+  childDaemonCommandLine,
+  daemonEnvironment,
+} from "../local-cluster/processes/node-process.ts";
 import { runLabProgram } from "../process/lab-program.ts";
 import { ChildDaemon } from "../process/child-daemon.ts";
 
@@ -171,7 +174,7 @@ export class Daemons {
       (one) => `${one}=${this.addressOf(one)}`,
     );
     const command = [
-      childDaemonProgram(),
+      childDaemonCommandLine(),
       ["--name", id, "--data-dir", this.#directoryOf(id)],
       [
         "--cluster-id",
@@ -212,7 +215,7 @@ export class Daemons {
         }
       },
     });
-    daemon.expectNoExit();
+    daemon.treatExitAsUnexpected();
   }
 
   /**

@@ -141,7 +141,7 @@ export class LabCluster {
 
   /** Installs a gate on node `id`. Resolves with a function that removes it. */
   gate(id: NodeId, options: GateOptions): Promise<() => Promise<void>> {
-    if (options.action === "crash") this.daemons.processOf(id).allowExit();
+    if (options.action === "crash") this.daemons.processOf(id).treatExitAsExpected();
     const matchAll = { peer: null, index: null, commit: null, term: null };
     return this.injectFault(id, {
       kind: "gate",
@@ -190,8 +190,11 @@ export class LabCluster {
   }
 
   /** Partitions these nodes from all others. With no arguments, heals the partition. */
-  cutOff(...side: readonly NodeId[]): Promise<void> {
-    this.#cutLinks = cutsBetween([side, this.daemons.ids.filter((id) => !side.includes(id))]);
+  cutOff(...isolatedIds: readonly NodeId[]): Promise<void> {
+    this.#cutLinks = cutsBetween([
+      isolatedIds,
+      this.daemons.ids.filter((id) => !isolatedIds.includes(id)),
+    ]);
     return this.applyLinkFaults();
   }
 

@@ -114,10 +114,10 @@ export class StoryRunner extends LabCluster {
    * story has already shown.
    */
   addLegend(...sentences: readonly string[]): void {
-    const unexplained = sentences.filter((sentence) => !this.#shownLegendSentences.has(sentence));
-    for (const sentence of unexplained) this.#shownLegendSentences.add(sentence);
-    if (unexplained.length > 0) {
-      this.#narration.write({ kind: "legend", text: unexplained.join(" ") });
+    const newSentences = sentences.filter((sentence) => !this.#shownLegendSentences.has(sentence));
+    for (const sentence of newSentences) this.#shownLegendSentences.add(sentence);
+    if (newSentences.length > 0) {
+      this.#narration.write({ kind: "legend", text: newSentences.join(" ") });
     }
   }
 

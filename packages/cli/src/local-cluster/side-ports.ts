@@ -6,12 +6,17 @@
 import { CommandError } from "../shell/errors.ts";
 import type { LocalCluster } from "./local-cluster.ts";
 import { findFreeBasePort, findPortOwner, firstTakenPort, PORT_MAX } from "./processes/ports.ts";
-import type { ClusterFile, LocalNode, PortOffsets, SidePort } from "./folders/stored-cluster.ts";
-import { portsOf, SIDE_PORTS, sidePortOf } from "./folders/stored-cluster.ts";
+import type {
+  ClusterFile,
+  LocalNode,
+  PortOffsets,
+  PortOffsetName,
+} from "./folders/stored-cluster.ts";
+import { portsOf, PORT_OFFSET_NAMES, sidePortOf } from "./folders/stored-cluster.ts";
 
 const ETCD_PORT_DEFAULT = 2_379;
 
-const FLAG_BY_SIDE_PORT: Readonly<Record<SidePort, string>> = {
+const FLAG_BY_SIDE_PORT: Readonly<Record<PortOffsetName, string>> = {
   httpPortOffset: "--http-listen",
   etcdPortOffset: "--etcd-base-port",
 };
@@ -72,7 +77,7 @@ function requestedOffsets(
 function validateSidePorts(
   nodes: readonly LocalNode[],
   offsets: PortOffsets,
-  sidePortKey: SidePort,
+  sidePortKey: PortOffsetName,
 ): void {
   const otherPorts = nodes.flatMap((node) =>
     portsOf({ ...offsets, [sidePortKey]: undefined }, node),
@@ -107,7 +112,7 @@ export async function requireSidePortsFree(
   freedPorts: readonly number[] = [],
 ): Promise<void> {
   const host = nodes[0]?.host ?? "";
-  for (const sidePortKey of SIDE_PORTS) {
+  for (const sidePortKey of PORT_OFFSET_NAMES) {
     const ports = nodes.flatMap((node) => sidePortOf(offsets, node, sidePortKey) ?? []);
     const taken = await firstTakenPort(
       host,
@@ -141,7 +146,7 @@ export async function planPortOffsets(
   freedPorts: readonly number[],
 ): Promise<PortOffsets> {
   const offsets = requestedOffsets(nodes, {}, requested);
-  for (const sidePortKey of SIDE_PORTS) validateSidePorts(nodes, offsets, sidePortKey);
+  for (const sidePortKey of PORT_OFFSET_NAMES) validateSidePorts(nodes, offsets, sidePortKey);
   await requireSidePortsFree(nodes, offsets, null, freedPorts);
   return Object.fromEntries(Object.entries(offsets).filter(([, offset]) => offset !== undefined));
 }
@@ -153,7 +158,7 @@ export async function updateHttpAndEtcdPorts(
 ): Promise<void> {
   const { file, name } = cluster;
   const offsets = requestedOffsets(file.nodes, file, requested);
-  const changedSidePorts = SIDE_PORTS.filter(
+  const changedSidePorts = PORT_OFFSET_NAMES.filter(
     (sidePortKey) => offsets[sidePortKey] !== file[sidePortKey],
   );
   if (changedSidePorts[0] === undefined) return;
@@ -171,7 +176,7 @@ export async function updateHttpAndEtcdPorts(
 function describeCurrentSetting(
   current: ClusterFile,
   after: PortOffsets,
-  sidePortKey: SidePort,
+  sidePortKey: PortOffsetName,
 ): string {
   if (after[sidePortKey] === undefined) return "with etcd's API";
   const isEnablingEtcd = sidePortKey === "etcdPortOffset" && current[sidePortKey] === undefined;

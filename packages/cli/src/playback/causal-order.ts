@@ -25,12 +25,12 @@ export interface OrderedEvent {
 /** The send events and receive events of one message and of its identical retries. */
 interface MessageGroup {
   readonly sends: TraceEvent<MessageFact>[];
-  readonly receipts: TraceEvent<MessageFact>[];
+  readonly receives: TraceEvent<MessageFact>[];
   /** Sent and not yet received. */
   readonly inFlight: OrderedEvent[];
   /** How many of `sends` are not yet in the merged list that {@link causalOrder} builds. */
   unmergedSends: number;
-  unmergedReceipts: number;
+  unmergedReceives: number;
 }
 
 /**
@@ -51,7 +51,7 @@ export function causalOrder(
     if (group === undefined || !isMessageEvent(event) || event.fact.kind === "send") return true;
     if (group.inFlight.length > 0) return true;
     return (
-      group.unmergedSends === 0 && !awaitsSender(event, remaining.get(event.fact.peer)?.at(-1))
+      group.unmergedSends === 0 && !mustWaitForSender(event, remaining.get(event.fact.peer)?.at(-1))
     );
   };
   const order: OrderedEvent[] = [];
@@ -74,7 +74,7 @@ export function causalOrder(
     const ordered: OrderedEvent = { event, atMs, matchingEvent: null };
     order.push(ordered);
     const group = groups.get(event);
-    if (group !== undefined) matchSendAndReceipt(group, ordered);
+    if (group !== undefined) matchSendAndReceive(group, ordered);
   }
 }
 
@@ -97,7 +97,7 @@ function hasMergedSend(group: MessageGroup | undefined): boolean {
  * if the trace no longer has the send event. `senderNextEvent` is the sender's first event that is
  * not yet merged.
  */
-function awaitsSender(
+function mustWaitForSender(
   { fact }: TraceEvent<MessageFact>,
   senderNextEvent: TraceEvent | undefined,
 ): boolean {
@@ -112,7 +112,7 @@ function awaitsSender(
   );
 }
 
-function matchSendAndReceipt(group: MessageGroup, ordered: OrderedEvent): void {
+function matchSendAndReceive(group: MessageGroup, ordered: OrderedEvent): void {
   if (ordered.event.fact.kind === "send") {
     group.unmergedSends -= 1;
     group.inFlight.push(ordered);
@@ -120,8 +120,8 @@ function matchSendAndReceipt(group: MessageGroup, ordered: OrderedEvent): void {
   }
   // If more retries were sent than received, the oldest are assumed to be the lost ones.
   const { inFlight } = group;
-  inFlight.splice(0, Math.max(0, inFlight.length - group.unmergedReceipts));
-  group.unmergedReceipts -= 1;
+  inFlight.splice(0, Math.max(0, inFlight.length - group.unmergedReceives));
+  group.unmergedReceives -= 1;
   const send = inFlight.shift();
   if (send === undefined) return;
   send.matchingEvent = ordered;
@@ -135,13 +135,13 @@ function groupByMessage(eventsByNode: EventsByNode): Map<TraceEvent, MessageGrou
     const key = messageKey(event);
     const group = byKey.get(key) ?? {
       sends: [],
-      receipts: [],
+      receives: [],
       inFlight: [],
       unmergedSends: 0,
-      unmergedReceipts: 0,
+      unmergedReceives: 0,
     };
     if (event.fact.kind === "send") group.unmergedSends = group.sends.push(event);
-    else group.unmergedReceipts = group.receipts.push(event);
+    else group.unmergedReceives = group.receives.push(event);
     byKey.set(key, group);
     groups.set(event, group);
   }
@@ -159,10 +159,10 @@ function clockShifts(
 ): Map<NodeId, number> {
   // Retries of a message look identical. So the first send event can be paired with the first
   // receive event only if no copy was lost.
-  const deliveries = [...groups].flatMap(({ sends, receipts }) => {
-    const [[send], [receipt]] = [sends, receipts];
+  const deliveries = [...groups].flatMap(({ sends, receives }) => {
+    const [[send], [receipt]] = [sends, receives];
     const isPaired =
-      send !== undefined && receipt !== undefined && sends.length === receipts.length;
+      send !== undefined && receipt !== undefined && sends.length === receives.length;
     return isPaired ? [{ send, receipt }] : [];
   });
   const shifts = new Map<NodeId, number>();

@@ -25,29 +25,29 @@ export interface DecisionContext {
  * A step that a node takes in the election for `term`, such as becoming a candidate.
  * `transitionKind` is the kind of step, and `sentence` describes it to the user.
  */
-export type TermTransition = Omit<TransitionFact, "kind"> & { readonly term: number };
+export type ElectionAction = Omit<TransitionFact, "kind"> & { readonly term: number };
 
-export function describeTransition(reason: Transition, context: DecisionContext): TermTransition {
+export function describeTransition(reason: Transition, context: DecisionContext): ElectionAction {
   const { id, view, supporters, peer } = context;
   const { currentTerm: term } = view;
   const nextTerm = term + 1;
-  const lostLeaderTransition = (consequenceClause: string): TermTransition => ({
+  const lostLeaderTransition = (consequenceClause: string): ElectionAction => ({
     transitionKind: "lostLeader",
     term: nextTerm,
     sentence: `${id} loses its connection to the leader ${peer} and cannot reconnect${consequenceClause}.`,
     lostLeaderId: peer,
   });
-  const preVoteTransition = (cause: string): TermTransition => ({
+  const preVoteTransition = (cause: string): ElectionAction => ({
     transitionKind: "preVote",
     term: nextTerm,
     sentence: `${cause}, so it ${view.role === "preCandidate" ? "repeats its" : "starts a"} pre-vote for term ${nextTerm}.`,
   });
-  const candidateTransition = (cause: string): TermTransition => ({
+  const candidateTransition = (cause: string): ElectionAction => ({
     transitionKind: "candidate",
     term: nextTerm,
     sentence: `${cause}: it becomes a candidate in term ${nextTerm} and votes for itself, which counts once it is on disk.`,
   });
-  const otherTransition = (verbPhrase: string): TermTransition => ({
+  const otherTransition = (verbPhrase: string): ElectionAction => ({
     transitionKind: "other",
     term: view.role === "candidate" ? term : nextTerm,
     sentence: `${id} ${verbPhrase}.`,

@@ -6,7 +6,7 @@ import type { Episode, Step } from "./episode.ts";
 import { involvedNodes, buildSteps } from "./episode-steps.ts";
 import { foldSteps, dropUnansweredSends } from "./folded-steps.ts";
 import { electionClause, messageStep, type Delivery } from "./message-wording.ts";
-import { withFoldedPreVotes } from "./pre-vote-rounds.ts";
+import { mergePreVoteSteps } from "./pre-vote-rounds.ts";
 import { isMessageEvent, isTransition, type TraceEvent, type Traces } from "./trace-event.ts";
 import { TraceCoverage } from "./trace-gaps.ts";
 
@@ -93,7 +93,7 @@ export function electionEpisode(
     isImplied: isOwnVotePersisted(one.orderedEvent),
   }));
   const steps = eventSteps.map(({ step }) => step);
-  const reducedSteps = withFoldedPreVotes(orderedEvents, dropUnansweredSends(eventSteps, coverage));
+  const reducedSteps = mergePreVoteSteps(orderedEvents, dropUnansweredSends(eventSteps, coverage));
   const nodes = involvedNodes(orderedEvents);
   return {
     kind: "election",

@@ -38,8 +38,8 @@ export function isOwnVotePersisted({ event }: OrderedEvent): boolean {
 export function electionFoldRule(orderedEvent: OrderedEvent): FoldRule | undefined {
   const { nodeId, fact } = orderedEvent.event;
   if (fact.kind === "turn" && fact.lostLeaderId !== undefined) {
-    const predicate = `lose their connections to the leader ${fact.lostLeaderId}`;
-    return foldByClause(nodeId, (names) => `One after another, ${names} ${predicate}`);
+    const lostLeaderPhrase = `lose their connections to the leader ${fact.lostLeaderId}`;
+    return foldByClause(nodeId, (names) => `One after another, ${names} ${lostLeaderPhrase}`);
   }
   const delivery = toDelivery(orderedEvent);
   if (delivery === null) return undefined;

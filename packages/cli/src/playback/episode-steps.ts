@@ -62,10 +62,10 @@ export function formatNodeNames(eventSteps: readonly EventStep[]): string {
  */
 export function buildSteps(
   orderedEvents: readonly OrderedEvent[],
-  uninvolvedStates: ReadonlyMap<NodeId, NodeSnapshot>,
+  statesOfUninvolvedNodes: ReadonlyMap<NodeId, NodeSnapshot>,
   describe: (ordered: OrderedEvent) => readonly StepContent[],
 ): EventStep[] {
-  const states = new Map(uninvolvedStates);
+  const states = new Map(statesOfUninvolvedNodes);
   for (const { event } of orderedEvents.toReversed()) states.set(event.nodeId, event.before);
   const steps: EventStep[] = [];
   const downNodeIds = new Set<NodeId>();

@@ -256,7 +256,7 @@ export class Outages {
     const atMs = episode.wonAtMs ?? episode.atMs;
     const unavailableNodes = new Map<NodeId, Unavailability>();
     for (const { id, fromMs, toMs, unavailability } of this.#outages.toReversed()) {
-      const isLostLeader = episode.steps.some(
+      const isFailedLeader = episode.steps.some(
         ({ presumedDeadLeaders }) => presumedDeadLeaders?.includes(id) === true,
       );
       // A node that took part in the episode is normally not shown as unavailable. Taking part
@@ -269,8 +269,8 @@ export class Outages {
       // An outage normally counts only if it lasted until the episode's end. The old leader's
       // outage caused the election, so it counts even if that node came back during the election.
       const overlaps =
-        fromMs <= atMs + LATE_OUTAGE_TOLERANCE_MS && toMs >= (isLostLeader ? episode.atMs : atMs);
-      if (overlaps && (isLostLeader || !tookPart)) unavailableNodes.set(id, unavailability);
+        fromMs <= atMs + LATE_OUTAGE_TOLERANCE_MS && toMs >= (isFailedLeader ? episode.atMs : atMs);
+      if (overlaps && (isFailedLeader || !tookPart)) unavailableNodes.set(id, unavailability);
     }
     // A user who killed a node needs no warning that its trace is missing.
     const killOutages = this.#outages.filter(

@@ -34,12 +34,14 @@ export function dropUnansweredSends(
   eventSteps: readonly EventStep[],
   coverage: TraceCoverage,
 ): EventStep[] {
-  const lastStepBySender = new Map(eventSteps.map(({ step }, at) => [step.message?.from, at]));
+  const lastStepIndexBySender = new Map(eventSteps.map(({ step }, at) => [step.message?.from, at]));
   return eventSteps.filter(({ orderedEvent: { event, atMs } }, at) => {
     if (event.fact.kind !== "send") return true;
     const { peer, isPeerDown, message } = event.fact;
     if (isPeerDown) return false;
-    if (coverage.covers(peer, atMs, atMs) || (lastStepBySender.get(peer) ?? -1) > at) return true;
+    if (coverage.covers(peer, atMs, atMs) || (lastStepIndexBySender.get(peer) ?? -1) > at) {
+      return true;
+    }
     return message.type.endsWith("Reply");
   });
 }
@@ -94,7 +96,7 @@ function groupSteps(
    * For each node: the index of the last group that involves the node, the index of the last group
    * that changed its state, and that state.
    */
-  const positionsByNode = new Map<
+  const progressByNode = new Map<
     NodeId,
     { lastActiveGroup: number; lastChangeGroup: number; state: unknown }
   >();
@@ -102,36 +104,36 @@ function groupSteps(
    * For each event, the index of the last group that involved the event's node before the event. If
    * the event sends a message, the message's arrival must not go into an earlier group.
    */
-  const senderGroupByEvent = new Map<OrderedEvent | null, number>();
+  const precedingGroupByEvent = new Map<OrderedEvent | null, number>();
   for (const ordered of orderedEvents) {
     const { nodeId, fact, after, before } = ordered.event;
-    const position = positionsByNode.get(nodeId) ?? {
+    const nodeProgress = progressByNode.get(nodeId) ?? {
       lastActiveGroup: 0,
       lastChangeGroup: 0,
       state: before,
     };
-    positionsByNode.set(nodeId, position);
-    senderGroupByEvent.set(ordered, position.lastActiveGroup);
+    progressByNode.set(nodeId, nodeProgress);
+    precedingGroupByEvent.set(ordered, nodeProgress.lastActiveGroup);
     for (const eventStep of stepsByEvent.get(ordered) ?? []) {
-      const changesState = fact.kind !== "receive" || !isDeepStrictEqual(position.state, after);
+      const changesState = fact.kind !== "receive" || !isDeepStrictEqual(nodeProgress.state, after);
       // A message is received after it was sent. If the send is missing from the trace, assume that
       // it happened as late as possible, in the last group.
       const causeGroup =
         fact.kind === "receive"
-          ? (senderGroupByEvent.get(ordered.matchingEvent) ?? groups.length - 1)
+          ? (precedingGroupByEvent.get(ordered.matchingEvent) ?? groups.length - 1)
           : 0;
       const earliestGroup = Math.max(
         causeGroup,
-        changesState ? position.lastActiveGroup : position.lastChangeGroup,
+        changesState ? nodeProgress.lastActiveGroup : nodeProgress.lastChangeGroup,
       );
       const groupIndex =
         eventStep.isImplied === true
-          ? position.lastActiveGroup
+          ? nodeProgress.lastActiveGroup
           : addToGroup(groups, eventStep, earliestGroup);
-      position.lastActiveGroup = Math.max(position.lastActiveGroup, groupIndex);
+      nodeProgress.lastActiveGroup = Math.max(nodeProgress.lastActiveGroup, groupIndex);
       if (!changesState) continue;
       groups[groupIndex]?.stateChangingSteps.push(eventStep);
-      [position.lastChangeGroup, position.state] = [groupIndex, after];
+      [nodeProgress.lastChangeGroup, nodeProgress.state] = [groupIndex, after];
     }
   }
   return groups;

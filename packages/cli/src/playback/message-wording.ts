@@ -25,13 +25,13 @@ export function toDelivery({ event, matchingEvent }: OrderedEvent): Delivery | n
   if (!isMessageEvent(event)) return null;
   const partnerEvent =
     matchingEvent !== null && isMessageEvent(matchingEvent.event) ? matchingEvent.event : null;
-  const [send, receipt] =
+  const [sendEvent, receiveEvent] =
     event.fact.kind === "send" ? [event, partnerEvent] : [partnerEvent, event];
   return {
     ...messageEndpoints(event),
     message: event.fact.message,
-    sendEvent: send,
-    receiveEvent: receipt,
+    sendEvent: sendEvent,
+    receiveEvent: receiveEvent,
   };
 }
 
@@ -187,14 +187,14 @@ export function describeRefusal(
  * Describes what a granted vote means to the candidate. For example: ", which now has 2 of the 3
  * that it needs".
  */
-export function tallyClause(receipt: TraceEvent | null, reply: VoteReply): string {
-  if (receipt === null) return "";
-  const { role, term, votes } = receipt.after;
-  const isAwaited =
+export function tallyClause(receiveEvent: TraceEvent | null, reply: VoteReply): string {
+  if (receiveEvent === null) return "";
+  const { role, term, votes } = receiveEvent.after;
+  const isCandidateStillWaiting =
     reply.type === "PreVoteReply"
       ? role === "preCandidate" && term + 1 === reply.preVoteTerm
       : role === "candidate" && term === reply.term;
-  if (isAwaited) {
+  if (isCandidateStillWaiting) {
     if (votes === null) return "";
     return `, which now has ${votes.from.length} of the ${votes.needed} that it needs`;
   }
@@ -212,8 +212,8 @@ export function describeEffect({ before, after }: TraceEvent): VerbPhrase | null
   return before.term < term ? [`moves to term ${term}`, `move to term ${term}`] : null;
 }
 
-function effectClause(receipt: TraceEvent | null): string {
-  if (receipt === null) return "";
-  const effect = describeEffect(receipt);
-  return effect === null ? "" : `, and ${receipt.nodeId} ${effect[0]}`;
+function effectClause(receiveEvent: TraceEvent | null): string {
+  if (receiveEvent === null) return "";
+  const effect = describeEffect(receiveEvent);
+  return effect === null ? "" : `, and ${receiveEvent.nodeId} ${effect[0]}`;
 }

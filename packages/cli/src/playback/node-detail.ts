@@ -90,13 +90,13 @@ export function captureDetail(
 function pendingReadRound(core: RaftCore, clientReadIds: ReadonlySet<number>): ReadRound | null {
   const { roundInFlight = null, waitingReads = [], progress = [] } = core.image().leader ?? {};
   if (roundInFlight === null) return null;
-  const externalReadIds = (reads: typeof roundInFlight.reads): number[] =>
+  const clientOrFollowerReadIds = (reads: typeof roundInFlight.reads): number[] =>
     reads
       .filter((one) => one.from !== null || clientReadIds.has(one.requestId))
       .map((one) => one.requestId);
   const [requestIds, nextRoundIds] = [
-    externalReadIds(roundInFlight.reads),
-    externalReadIds(waitingReads),
+    clientOrFollowerReadIds(roundInFlight.reads),
+    clientOrFollowerReadIds(waitingReads),
   ];
   // No read from a client or follower is in the current round. Show the reads that wait for the
   // next round instead, which have no confirmations yet.
@@ -131,18 +131,19 @@ function captureLogTail(
 
 function classifyEntry(
   entry: LogEntry,
-  earlier: LogTail["log"],
+  earlierEntries: LogTail["log"],
   core: RaftCore,
 ): LoggedEntry["kind"] {
   if (entry.kind !== "configuration") return entry.kind;
   if (decodeConfiguration(entry.data).votersOutgoing.length > 0) return "joint";
-  const previousConfigurationEntry = earlier.findLast(
+  const previousConfigurationEntry = earlierEntries.findLast(
     ({ kind }) => kind !== "command" && kind !== "noop",
   );
   if (previousConfigurationEntry !== undefined) {
     return previousConfigurationEntry.kind === "joint" ? "new" : "members";
   }
   const { configuration, configurationIndex } = core.image().plain.snapshot;
-  const endsJoint = configurationIndex < entry.index && configuration.votersOutgoing.length > 0;
-  return endsJoint ? "new" : "members";
+  const endsJointConsensus =
+    configurationIndex < entry.index && configuration.votersOutgoing.length > 0;
+  return endsJointConsensus ? "new" : "members";
 }

@@ -7,7 +7,7 @@ import {
   type DecisionContext,
   refusalClause,
   describeTransition,
-  type TermTransition,
+  type ElectionAction,
 } from "./decision-wording.ts";
 import type { NodeSnapshot } from "./episode.ts";
 import { ENTRIES_SHOWN } from "./node-detail.ts";
@@ -15,7 +15,7 @@ import { validateCheckpoint, parseNodeId, parseRole, parseUint } from "./trace-p
 
 /** What a node decided on one input. */
 export interface Decisions {
-  readonly transitions: (TermTransition & { readonly before: NodeSnapshot })[];
+  readonly transitions: (ElectionAction & { readonly before: NodeSnapshot })[];
   /**
    * Set if the node refused a vote or pre-vote. `clause` is the reason, worded as part of a
    * sentence.

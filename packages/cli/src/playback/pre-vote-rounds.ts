@@ -27,7 +27,7 @@ interface PreVoteRound {
  * Replaces each round of pre-votes, including its retries, with one summary step placed where the
  * round ends. Replies that arrive after that are omitted.
  */
-export function withFoldedPreVotes(
+export function mergePreVoteSteps(
   orderedEvents: readonly OrderedEvent[],
   eventSteps: readonly EventStep[],
 ): EventStep[] {

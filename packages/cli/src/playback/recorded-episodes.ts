@@ -58,11 +58,12 @@ export class RecordedEpisodes implements EpisodeSource {
     this.#traces.estimateSkew(state.atMs);
     if (state.atMs >= this.#nextElectionScanAtMs) {
       const { leaderPeriods } = state.cluster.timeline;
-      const isSettled = (leaderPeriods.at(-1)?.atMs ?? 0) + ELECTION_SCAN_DELAY_MS <= state.atMs;
-      this.#nextElectionScanAtMs = isSettled ? Infinity : state.atMs + ELECTION_SCAN_DELAY_MS;
+      const isLeaderStable =
+        (leaderPeriods.at(-1)?.atMs ?? 0) + ELECTION_SCAN_DELAY_MS <= state.atMs;
+      this.#nextElectionScanAtMs = isLeaderStable ? Infinity : state.atMs + ELECTION_SCAN_DELAY_MS;
       this.#store.addElections(this.#traces, leaderPeriods, state.atMs);
     }
-    if (state.atMs >= this.#nextWriteScanAtMs) this.#addWrite(state.atMs);
+    if (state.atMs >= this.#nextWriteScanAtMs) this.#scanForNewWrite(state.atMs);
   }
 
   find(kind: Episode["kind"], atMs: number): Promise<Episode | string> {
@@ -82,10 +83,10 @@ export class RecordedEpisodes implements EpisodeSource {
     this.#hasNewLines = false;
     const { atMs, cluster } = this.#latestState;
     this.#store.addElections(this.#traces, cluster.timeline.leaderPeriods, atMs);
-    this.#addWrite(atMs);
+    this.#scanForNewWrite(atMs);
   }
 
-  #addWrite(atMs: number): void {
+  #scanForNewWrite(atMs: number): void {
     this.#nextWriteScanAtMs = atMs + WRITE_SCAN_INTERVAL_MS;
     const lastWriteEvents = this.#traces.records.map(({ writeEvents }) => writeEvents.at(-1));
     if (lastWriteEvents.every((event, at) => event === this.#lastWriteEvents[at])) return;

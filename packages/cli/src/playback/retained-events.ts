@@ -35,21 +35,21 @@ export class RetainedEvents {
    * Only the first few messages between a new leader and each peer are retained. For each category
    * of message, this holds the keys of the messages retained in `#term`; see `#tryRetain`.
    */
-  readonly #retainedVariantsByCategory = new Map<string, Set<number>>();
+  readonly #retainedKeysByCategory = new Map<string, Set<number>>();
   /** The highest commit or match index exchanged with each peer in `#term`. */
   readonly #highestIndexByPeer = new Map<NodeId, number>();
   #term = 0;
   /** A term whose election was already over when the trace started or resumed. */
   #finishedElectionTerm = 0;
   /** A term whose first entry the node had already stored when the trace started or resumed. */
-  #firstEntryStoredTerm = 0;
+  #termWithFirstEntryStored = 0;
   /**
    * The number of events at the end of `electionEvents` that are unconfirmed: the replay that
    * produced them has not been checked for divergence yet.
    */
   #unconfirmedCount = 0;
 
-  addToElection(event: TraceEvent): void {
+  addElectionEvent(event: TraceEvent): void {
     this.electionEvents.push(event);
     this.#unconfirmedCount += 1;
     if (this.electionEvents.length > 2 * ELECTION_EVENTS_MAX) {
@@ -79,7 +79,7 @@ export class RetainedEvents {
     this.#unconfirmedCount = 0;
   }
 
-  addToWrites(event: TraceEvent): void {
+  addWriteEvent(event: TraceEvent): void {
     const { writeEvents } = this;
     // Of consecutive client writes, keep only the last, which is the one that the user can play
     // back.
@@ -155,11 +155,11 @@ export class RetainedEvents {
   /**
    * Call when a trace starts, or resumes after a gap.
    * @param finishedElectionTerm - a term whose election was already over at that point
-   * @param firstEntryStoredTerm - a term whose first entry this node had already stored
+   * @param termWithFirstEntryStored - a term whose first entry this node had already stored
    */
-  restart(finishedElectionTerm: number, firstEntryStoredTerm: number): void {
+  restart(finishedElectionTerm: number, termWithFirstEntryStored: number): void {
     this.#unconfirmedCount = 0;
-    this.#firstEntryStoredTerm = firstEntryStoredTerm;
+    this.#termWithFirstEntryStored = termWithFirstEntryStored;
     this.#term = -1;
     this.#finishedElectionTerm = finishedElectionTerm;
   }
@@ -169,47 +169,48 @@ export class RetainedEvents {
    * applied to the sender's trace and to the receiver's, so that both the sending and the receipt
    * of a message are retained.
    */
-  #isFirstExchange(link: string, message: Message, node: NodeReplay): boolean {
+  #isFirstExchange(directionAndPeer: string, message: Message, node: NodeReplay): boolean {
     if (message.type === "AppendEntries") {
-      const isFirst = this.#tryRetain(`first ${link}`, 0, 1);
+      const isFirst = this.#tryRetain(`first ${directionAndPeer}`, 0, 1);
       // The follower already has an entry of this term, so this is not the leader's first message,
       // even if the trace starts with it.
       if (message.prevLogTerm === message.term) return false;
       const hasNoop = message.lastTerm === message.term;
       return (
-        (hasNoop && this.#tryRetain(`noop ${link}`, message.prevLogIndex, RETAINED_PROBES_MAX)) ||
+        (hasNoop &&
+          this.#tryRetain(`noop ${directionAndPeer}`, message.prevLogIndex, RETAINED_PROBES_MAX)) ||
         isFirst
       );
     }
     if (message.type !== "AppendEntriesReply") return false;
     if (!message.success) {
-      return this.#tryRetain(`no ${link}`, message.prevLogIndex, RETAINED_PROBES_MAX);
+      return this.#tryRetain(`no ${directionAndPeer}`, message.prevLogIndex, RETAINED_PROBES_MAX);
     }
     const { term, matchIndex } = message;
     return (
-      term !== this.#firstEntryStoredTerm &&
+      term !== this.#termWithFirstEntryStored &&
       node.hasEntry(matchIndex, term) &&
-      this.#tryRetain(link, 0, 1)
+      this.#tryRetain(directionAndPeer, 0, 1)
     );
   }
 
   /**
    * Decides whether to retain a message, and remembers the message if so. `category` groups similar
    * messages, such as the rejections received from one peer. At most `max` messages of a category
-   * are retained per term. `variant` tells those messages apart, for example by their
+   * are retained per term. `messageKey` tells those messages apart, for example by their
    * `prevLogIndex`. A duplicate is not retained.
    */
-  #tryRetain(category: string, variant: number, max: number): boolean {
-    const variants = this.#retainedVariantsByCategory.get(category) ?? new Set();
-    if (variants.size >= max || variants.has(variant)) return false;
-    this.#retainedVariantsByCategory.set(category, variants.add(variant));
+  #tryRetain(category: string, messageKey: number, max: number): boolean {
+    const retainedKeys = this.#retainedKeysByCategory.get(category) ?? new Set();
+    if (retainedKeys.size >= max || retainedKeys.has(messageKey)) return false;
+    this.#retainedKeysByCategory.set(category, retainedKeys.add(messageKey));
     return true;
   }
 
   #enterTerm(term: number): void {
     if (term === this.#term) return;
     this.#term = term;
-    this.#retainedVariantsByCategory.clear();
+    this.#retainedKeysByCategory.clear();
     this.#highestIndexByPeer.clear();
   }
 }

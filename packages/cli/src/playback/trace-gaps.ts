@@ -84,7 +84,7 @@ export class TraceCoverage {
         return `shows nothing of this ${this.#episodeKind}`;
       }
     }
-    return tookPart && this.#coversWithReadTimeSkew(id)
+    return tookPart && this.#coversUsingFallbackSkew(id)
       ? null
       : this.#describeMissingTrace(id, tookPart, toMs);
   }
@@ -95,7 +95,7 @@ export class TraceCoverage {
    * estimates skew from the times of messages, which can be far off if messages went in only one
    * direction.
    */
-  #coversWithReadTimeSkew(id: NodeId): boolean {
+  #coversUsingFallbackSkew(id: NodeId): boolean {
     const skewByNode = new Map(
       this.#traces.records.map(({ nodeId, rawSkewMs }) => [nodeId, rawSkewMs]),
     );

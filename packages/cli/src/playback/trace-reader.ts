@@ -7,7 +7,7 @@ import {
 } from "@quorate/node/playback";
 import type { InstallSnapshot, NodeId, RaftMessage } from "@quorate/wire";
 import { isEffect, type Row } from "@quorate/wire/trace";
-import type { TermTransition } from "./decision-wording.ts";
+import type { ElectionAction } from "./decision-wording.ts";
 import type { DetailedEvents } from "./detailed-events.ts";
 import type { NodeSnapshot } from "./episode.ts";
 import { formatList } from "../output/format-list.ts";
@@ -250,9 +250,9 @@ export class TraceReader {
     const isWrite = events.advancesReplication(fact, this.#node);
     if (electionTerm === null && !isWrite && !isNewTerm) return this.#addDetailEvent(fact, after);
     const event = this.#createEvent(fact, after.term, after);
-    if (isWrite) events.addToWrites(event);
+    if (isWrite) events.addWriteEvent(event);
     if (electionTerm !== null || isNewTerm) {
-      events.addToElection({ ...event, term: electionTerm ?? event.term });
+      events.addElectionEvent({ ...event, term: electionTerm ?? event.term });
     }
   }
 
@@ -277,7 +277,9 @@ export class TraceReader {
     const waiting = this.#deferredSends;
     this.#durableSequence = sequence;
     this.#deferredSends = waiting.filter(({ afterSequence }) => afterSequence > sequence);
-    for (const one of waiting) if (one.afterSequence <= sequence) this.#addMessageEvent(one.fact);
+    for (const deferredSend of waiting) {
+      if (deferredSend.afterSequence <= sequence) this.#addMessageEvent(deferredSend.fact);
+    }
   }
 
   /**
@@ -315,7 +317,7 @@ export class TraceReader {
 
   #addWriteEvent(fact: Fact): void {
     const { state } = this.#node;
-    this.#retainedEvents.addToWrites(this.#createEvent(fact, state.term, state));
+    this.#retainedEvents.addWriteEvent(this.#createEvent(fact, state.term, state));
   }
 
   /**
@@ -324,10 +326,10 @@ export class TraceReader {
    * process has exited.
    */
   #addTransition(
-    { transitionKind, term, sentence, lostLeaderId }: TermTransition,
+    { transitionKind, term, sentence, lostLeaderId }: ElectionAction,
     after = this.#node.state,
   ): void {
-    this.#retainedEvents.addToElection(
+    this.#retainedEvents.addElectionEvent(
       this.#createEvent({ kind: "turn", transitionKind, sentence, lostLeaderId }, term, after),
     );
   }

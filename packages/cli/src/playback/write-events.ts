@@ -50,12 +50,12 @@ export function pickRecentWrite(records: readonly NodeRecord[], untilMs: number)
       .filter(({ atMs }) => atMs <= untilMs),
   );
   const latestTerm = Math.max(0, ...writesPerNode.map((writes) => writes.at(-1)?.term ?? 0));
-  const [preferredNodeWrites, ...otherNodesWrites] = [
+  const [mainTraceWrites, ...otherTracesWrites] = [
     ...writesPerNode.filter((writes, at) => writes.at(-1)?.leaderId === records[at]?.nodeId),
     ...writesPerNode.toSorted((a, b) => (b.at(-1)?.index ?? 0) - (a.at(-1)?.index ?? 0)),
   ].filter((writes) => writes.at(-1)?.term === latestTerm);
-  const lastPreferredWrite = preferredNodeWrites?.at(-1);
-  if (preferredNodeWrites === undefined || lastPreferredWrite === undefined) return null;
+  const lastMainTraceWrite = mainTraceWrites?.at(-1);
+  if (mainTraceWrites === undefined || lastMainTraceWrite === undefined) return null;
   const coveredRanges = records.map(({ writeEvents }) =>
     coveredIndexRange(writeEvents, latestTerm),
   );
@@ -65,12 +65,12 @@ export function pickRecentWrite(records: readonly NodeRecord[], untilMs: number)
     ).length;
   // The leader may have accepted more writes after its trace was fetched, so also consider later
   // writes in the other traces.
-  const laterWrites = otherNodesWrites
+  const laterWrites = otherTracesWrites
     .flatMap((writes) => writes.at(-1) ?? [])
-    .filter((write) => write.index > lastPreferredWrite.index);
+    .filter((write) => write.index > lastMainTraceWrite.index);
   return [
-    ...preferredNodeWrites,
-    ...laterWrites.filter((write) => write.atMs > lastPreferredWrite.atMs + CANDIDATE_WINDOW_MS),
+    ...mainTraceWrites,
+    ...laterWrites.filter((write) => write.atMs > lastMainTraceWrite.atMs + CANDIDATE_WINDOW_MS),
   ]
     .filter(
       (write, _, candidates) =>

@@ -174,7 +174,7 @@ interface RunningProcess {
  */
 class ProcessTree {
   readonly #pid: number;
-  readonly #marker: string | null;
+  readonly #identifyingVariable: string | null;
   /** Start times by pid. Once seen, a process stays in the tree even after its parent exits. */
   readonly #startTimeByPid: Map<number, string> = new Map();
 
@@ -182,9 +182,9 @@ class ProcessTree {
    * `identifyingVariable` is an environment variable, as `NAME=value`, that only these processes
    * have. On Linux, it is used to find descendants whose parent has exited.
    */
-  constructor(pid: number, marker: string | null) {
+  constructor(pid: number, identifyingVariable: string | null) {
     this.#pid = pid;
-    this.#marker = marker;
+    this.#identifyingVariable = identifyingVariable;
   }
 
   /**
@@ -201,7 +201,7 @@ class ProcessTree {
           (pid === this.#pid && !hasEnded) ||
           groupId === this.#pid ||
           this.#startTimeByPid.get(pid) === startTime ||
-          (groupId === ownGroupId && this.#hasMarker(pid)),
+          (groupId === ownGroupId && this.#hasIdentifyingVariable(pid)),
       ),
     );
     const children = Map.groupBy(processes, ({ parentPid }) => parentPid);
@@ -213,8 +213,11 @@ class ProcessTree {
     return [...tree];
   }
 
-  #hasMarker(pid: number): boolean {
-    return this.#marker !== null && readProcFile(pid, "environ").split("\0").includes(this.#marker);
+  #hasIdentifyingVariable(pid: number): boolean {
+    return (
+      this.#identifyingVariable !== null &&
+      readProcFile(pid, "environ").split("\0").includes(this.#identifyingVariable)
+    );
   }
 }
 

@@ -46,8 +46,8 @@ export class ChildDaemon {
 
   /**
    * Starts the process, without waiting for it to be ready. At first, an exit is reported to
-   * `onExit` with `isExpected` true. Call {@link expectNoExit} once the process is supposed to keep
-   * running.
+   * `onExit` with `isExpected` true. Call {@link treatExitAsUnexpected} once the process is
+   * supposed to keep running.
    */
   spawn(
     command: readonly string[],
@@ -59,7 +59,7 @@ export class ChildDaemon {
     child.on("error", (error) => onErrorOutput?.(error.message));
     this.#child = child;
     this.state = "running";
-    this.allowExit();
+    this.treatExitAsExpected();
     this.exited = new Promise((resolve) => {
       child.once("close", (code, signal) => {
         const exit = signal ?? code ?? 0;
@@ -96,17 +96,17 @@ export class ChildDaemon {
   /** Terminates the process, and resolves with how it exited, or with null if it was not running. */
   async terminate(signal: NodeJS.Signals = "SIGKILL"): Promise<DaemonExit | null> {
     if (!this.isRunning) return null;
-    this.allowExit();
+    this.treatExitAsExpected();
     this.signal(signal);
     if (signal !== "SIGKILL") this.resume();
     return await this.exited;
   }
 
-  allowExit(): void {
+  treatExitAsExpected(): void {
     this.#isExitExpected = true;
   }
 
-  expectNoExit(): void {
+  treatExitAsUnexpected(): void {
     this.#isExitExpected = false;
   }
 }

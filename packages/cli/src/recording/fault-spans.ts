@@ -32,7 +32,7 @@ type Fault = Pick<FaultSpan, "label" | "tooltip"> & {
  * The nodes that are down or not replying, keyed by address, with the time at which each outage
  * began.
  */
-type Absences = Map<string, { readonly kind: FaultKind; readonly sinceMs: number }>;
+type NodeOutages = Map<string, { readonly kind: FaultKind; readonly sinceMs: number }>;
 
 /**
  * Nodes report one at a time, so a fault that affects several nodes briefly seems to affect only
@@ -45,16 +45,16 @@ const TRANSITION_MAX_MS = 250;
 export class FaultSpans {
   readonly #endedSpans: FaultSpan[] = [];
   readonly #openSpans = new Map<FaultKind, Fault & { readonly fromMs: number }>();
-  readonly #absences: Absences = new Map();
+  readonly #outages: NodeOutages = new Map();
 
   get endedSpanCount(): number {
     return this.#endedSpans.length;
   }
 
   observe(cluster: ClusterState, atMs: number): void {
-    for (const link of cluster.links.values()) this.#trackAbsence(link, atMs);
+    for (const link of cluster.links.values()) this.#trackOutage(link, atMs);
     for (const kind of FAULT_KINDS) {
-      const fault = currentFault(kind, cluster, this.#absences);
+      const fault = currentFault(kind, cluster, this.#outages);
       if (this.#openSpans.get(kind)?.tooltip === fault?.tooltip) continue;
       const fromMs = this.#endSpanAndGetNextStart(kind, fault, atMs);
       if (fault !== null) this.#openSpans.set(kind, { ...fault, fromMs });
@@ -62,22 +62,22 @@ export class FaultSpans {
   }
 
   /**
-   * Updates the node's entry in `#absences`. A node that was down counts as down until it replies,
+   * Updates the node's entry in `#outages`. A node that was down counts as down until it replies,
    * even if only to reject this client (`turnedAway`). Accepting a connection is not enough,
    * because a node does that while it is still starting.
    */
-  #trackAbsence({ address, linkState, lostAtMs }: NodeLink, atMs: number): void {
-    const previousAbsence = this.#absences.get(address);
+  #trackOutage({ address, linkState, lostAtMs }: NodeLink, atMs: number): void {
+    const previousOutage = this.#outages.get(address);
     const kind = linkState === "refused" ? "down" : "no reply";
     if (linkState === "live" || linkState === "turnedAway") {
-      this.#absences.delete(address);
+      this.#outages.delete(address);
     } else if (
       linkState !== "connecting" &&
-      previousAbsence?.kind !== "down" &&
-      previousAbsence?.kind !== kind
+      previousOutage?.kind !== "down" &&
+      previousOutage?.kind !== kind
     ) {
-      const sinceMs = previousAbsence === undefined ? (lostAtMs ?? atMs) : atMs;
-      this.#absences.set(address, { kind, sinceMs });
+      const sinceMs = previousOutage === undefined ? (lostAtMs ?? atMs) : atMs;
+      this.#outages.set(address, { kind, sinceMs });
     }
   }
 
@@ -106,23 +106,30 @@ export class FaultSpans {
   }
 }
 
-function currentFault(kind: FaultKind, { report }: ClusterState, absences: Absences): Fault | null {
+function currentFault(
+  kind: FaultKind,
+  { report }: ClusterState,
+  outages: NodeOutages,
+): Fault | null {
   const nodes = report.nodes.filter(({ id }) => report.members.some((member) => member.id === id));
   if (kind === "partition") {
     if (report.cuts.length === 0) return null;
-    const cuts = describeCuts(
+    const cutLinksText = describeCuts(
       nodes.map(({ id }) => id),
       report.cuts,
     );
-    const cutOff = nodes.filter(({ health }) => health === "minority").map(({ id }) => id);
-    return { label: cutOff.length === 0 ? cuts : cutOff.join(" "), tooltip: `partition: ${cuts}` };
+    const minorityNodeIds = nodes.filter(({ health }) => health === "minority").map(({ id }) => id);
+    return {
+      label: minorityNodeIds.length === 0 ? cutLinksText : minorityNodeIds.join(" "),
+      tooltip: `partition: ${cutLinksText}`,
+    };
   }
   if (kind === "down" || kind === "no reply") {
-    const missing = nodes.filter(({ address }) => absences.get(address)?.kind === kind);
+    const missing = nodes.filter(({ address }) => outages.get(address)?.kind === kind);
     const label = missing.map(({ id }) => id).join(" ");
     const what = kind === "down" ? "down" : "no reply (paused, stuck or unreachable)";
     const sinceMs = Math.max(
-      ...missing.flatMap(({ address }) => absences.get(address)?.sinceMs ?? []),
+      ...missing.flatMap(({ address }) => outages.get(address)?.sinceMs ?? []),
     );
     return label === "" ? null : { label, tooltip: `${what}: ${label}`, sinceMs };
   }

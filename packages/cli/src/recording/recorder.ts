@@ -17,7 +17,7 @@ const POLL_MS = 250;
  * node could delay shutdown forever. A node keeps fewer pages than this, so nothing from before the
  * stop signal is lost.
  */
-const PAGES_AFTER_END_MAX = 64;
+const MAX_PAGES_AFTER_STOP = 64;
 
 /**
  * Records a cluster's activity to a file, for later replay. The file holds the nodes' traces, and
@@ -89,13 +89,13 @@ export class Recorder {
 
   async #pollTrace(id: string, signal: AbortSignal): Promise<void> {
     let previousPage: TracePage | null = null;
-    for (let pagesAfterEnd = 0; pagesAfterEnd < PAGES_AFTER_END_MAX;) {
-      const hadEnded = signal.aborted;
+    for (let pagesAfterStop = 0; pagesAfterStop < MAX_PAGES_AFTER_STOP;) {
+      const wasStopped = signal.aborted;
       const page = await this.#readPage(id, previousPage);
       previousPage = page ?? previousPage;
-      if (hadEnded) pagesAfterEnd += 1;
+      if (wasStopped) pagesAfterStop += 1;
       if (page?.hasMore === true) continue;
-      if (hadEnded || this.#deniedNodes.has(id)) return;
+      if (wasStopped || this.#deniedNodes.has(id)) return;
       await sleep(POLL_MS);
     }
   }

@@ -80,8 +80,8 @@ export function timelineChart(run: RunSummary): string {
   );
   const nodeRows = periodsByNode.flatMap(([id, periods], row) => {
     const position = { y: nodeRowsTop + row * CHART_LAYOUT.row, height: CHART_LAYOUT.row - 4 };
-    const bars = periods.map((period, at) => {
-      const toMs = periods[at + 1]?.atMs ?? run.finalState.atMs;
+    const bars = periods.map((period, index) => {
+      const toMs = periods[index + 1]?.atMs ?? run.finalState.atMs;
       return drawBar(run, { ...position, ...roleLabels(period), fromMs: period.atMs, toMs });
     });
     return [`<text y="${position.y + 15}">${escapeMarkup(id)}</text>`, ...bars];
@@ -121,7 +121,7 @@ export function lineChart(run: RunSummary, colours: Partial<Record<keyof Sample,
   const { samples } = run;
   const metricNames = Object.keys(colours) as (keyof Sample)[];
   const highest = samples.reduce(
-    (most, sample) => Math.max(most, ...metricNames.map((name) => sample[name] ?? 0)),
+    (max, sample) => Math.max(max, ...metricNames.map((name) => sample[name] ?? 0)),
     0,
   );
   if (highest === 0) return "<p>No writes were recorded.</p>";
@@ -138,9 +138,9 @@ export function lineChart(run: RunSummary, colours: Partial<Record<keyof Sample,
       `<path d="M${CHART_LAYOUT.left} ${yOf(value)}h${CHART_LAYOUT.width}" stroke="${GRID_COLOUR}"/><text x="${CHART_LAYOUT.left - 8}" y="${yOf(value) + 4}" text-anchor="end">${label}</text>`,
   );
   const lines = metricNames.map((name) => {
-    const pathCommands = samples.map(({ atMs, [name]: value }, at) => {
+    const pathCommands = samples.map(({ atMs, [name]: value }, index) => {
       if (value === null) return "";
-      return `${(samples[at - 1]?.[name] ?? null) === null ? "M" : "L"}${xOf(run, atMs)} ${yOf(value)}`;
+      return `${(samples[index - 1]?.[name] ?? null) === null ? "M" : "L"}${xOf(run, atMs)} ${yOf(value)}`;
     });
     return `<path d="${pathCommands.join("")}" fill="none" stroke="${colours[name]}" stroke-width="1.5"/>`;
   });
@@ -156,13 +156,13 @@ function xOf({ finalState }: RunSummary, atMs: number): number {
   );
 }
 
-function svgWithTimeAxis(run: RunSummary, height: number, marks: readonly string[]): string {
+function svgWithTimeAxis(run: RunSummary, height: number, svgElements: readonly string[]): string {
   const { startMs, atMs } = run.finalState;
   const axis = timeTicks(atMs - startMs).map(({ value, label }) => {
     const x = xOf(run, startMs + value);
     return `<path d="M${x} 0V${height + 3}" stroke="${GRID_COLOUR}"/><text x="${x}" y="${height + 16}" text-anchor="middle">${label}</text>`;
   });
-  return `<svg class="chart" viewBox="0 0 ${CHART_LAYOUT.left + CHART_LAYOUT.width + CHART_LAYOUT.right} ${height + 20}">${axis.join("")}${marks.join("\n")}</svg>`;
+  return `<svg class="chart" viewBox="0 0 ${CHART_LAYOUT.left + CHART_LAYOUT.width + CHART_LAYOUT.right} ${height + 20}">${axis.join("")}${svgElements.join("\n")}</svg>`;
 }
 
 /**
@@ -180,18 +180,18 @@ export function timeTicks(durationMs: number): Tick[] {
     [1000, "s"],
   ] as const;
   const [unitMs, unit] = units.find(([ms]) => stepMs >= ms) ?? [1, "ms"];
-  return Array.from({ length: Math.floor(durationMs / stepMs) + 1 }, (_, at) => ({
-    value: at * stepMs,
-    label: at === 0 ? "0" : `${(at * stepMs) / unitMs} ${unit}`,
+  return Array.from({ length: Math.floor(durationMs / stepMs) + 1 }, (_, index) => ({
+    value: index * stepMs,
+    label: index === 0 ? "0" : `${(index * stepMs) / unitMs} ${unit}`,
   }));
 }
 
 /** Ticks for the value axis, at round values from 0 to at least `highest`, which must be positive. */
 export function valueTicks(highest: number): Tick[] {
   const step = roundUpToNiceStep(highest / VALUE_INTERVALS_MAX);
-  return Array.from({ length: Math.ceil(highest / step) + 1 }, (_, at) => ({
-    value: at * step,
-    label: (at * step).toLocaleString("en", { maximumSignificantDigits: 3 }),
+  return Array.from({ length: Math.ceil(highest / step) + 1 }, (_, index) => ({
+    value: index * step,
+    label: (index * step).toLocaleString("en", { maximumSignificantDigits: 3 }),
   }));
 }
 

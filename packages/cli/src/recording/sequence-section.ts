@@ -111,31 +111,36 @@ function sequenceSvg(episode: Episode): string {
   const firstDrawnStep = Math.max(0, steps.length - STEPS_MAX);
   const [stripes, stepMarkups]: [string[], string[]] = [[], []];
   let top: number = SIZES_PX.headerHeight;
-  for (const [at, step] of [...steps.entries()].slice(firstDrawnStep)) {
-    const { markup, height } = stepMarkup(layout, step, at + 1, top);
-    if (at % 2 === 0) stripes.push(`M0 ${top}h${SIZES_PX.width}v${height}H0z`);
+  for (const [stepIndex, step] of [...steps.entries()].slice(firstDrawnStep)) {
+    const { markup, height } = stepMarkup(layout, step, stepIndex + 1, top);
+    if (stepIndex % 2 === 0) stripes.push(`M0 ${top}h${SIZES_PX.width}v${height}H0z`);
     stepMarkups.push(markup);
     top += height;
   }
-  const laneMarkups = lanes.map((lane, at) =>
-    laneMarkup(layout, firstDrawnStep === 0 ? lane : { ...lane, initialState: null }, at, top),
+  const laneMarkups = lanes.map((lane, laneIndex) =>
+    laneMarkup(
+      layout,
+      firstDrawnStep === 0 ? lane : { ...lane, initialState: null },
+      laneIndex,
+      top,
+    ),
   );
   return `<svg viewBox="0 0 ${SIZES_PX.width} ${top}" font-size="12" fill="#1d232b"><title>${escaped(episode.title)}</title><path d="${stripes.join("")}" fill="#f5f7fa"/>${laneMarkups.join("")}\n${stepMarkups.join("\n")}</svg>`;
 }
 
 function laneMarkup(
   layout: Layout,
-  { name, initialState, isTraced, absenceText }: Lane,
-  at: number,
+  { name, initialState, isTraced, untracedLabel }: Lane,
+  laneIndex: number,
   bottom: number,
 ): string {
-  const x = laneX(layout, at);
+  const x = laneX(layout, laneIndex);
   const shortName = truncate(name, Math.floor(layout.laneWidth / 8.5));
   const lifeline = `<path d="M${x} 48V${bottom}" stroke="#b8c0ca"${isTraced ? "" : ' stroke-dasharray="2 4"'}/>`;
   const title = `<text x="${x}" y="20" text-anchor="middle" font-size="14" font-weight="bold">${escaped(shortName)}</text>`;
   const noTraceLabel = isTraced
     ? ""
-    : `<text x="${x}" y="42" text-anchor="middle" fill="${ARROW_COLOURS.lost}">${absenceText}</text>`;
+    : `<text x="${x}" y="42" text-anchor="middle" fill="${ARROW_COLOURS.lost}">${untracedLabel}</text>`;
   return (
     lifeline +
     title +
@@ -146,7 +151,7 @@ function laneMarkup(
 }
 
 function roleBadgeMarkup(
-  middle: number,
+  centreX: number,
   top: number,
   state: NodeSnapshot,
   widthMax = Infinity,
@@ -156,7 +161,7 @@ function roleBadgeMarkup(
   const width = Math.min(naturalWidth, Math.floor(widthMax));
   // Shift a wide badge in the first lane to the right, so that it does not cover the timestamp in
   // the left margin.
-  const x = Math.max(middle, SIZES_PX.leftMargin + 1 + width / 2);
+  const x = Math.max(centreX, SIZES_PX.leftMargin + 1 + width / 2);
   const fitTextAttributes =
     width < naturalWidth ? ` textLength="${width - 6}" lengthAdjust="spacingAndGlyphs"` : "";
   return `<rect x="${x - width / 2}" y="${top + 3}" width="${width}" height="18" rx="9" fill="${ROLE_COLOURS[state.role]}"/><text x="${x}" y="${top + 16}" text-anchor="middle" font-size="11"${fitTextAttributes}>${escaped(text)}</text>`;

@@ -4,7 +4,7 @@ import { jsonCount } from "../output/json.ts";
 import type { Printer } from "../output/printer.ts";
 
 /** The command that carries out `plan`. */
-function applyCommand({ id, lost }: RecoveryPlan): string {
+function recoverCommandLine({ id, lost }: RecoveryPlan): string {
   return `quorate recover --apply ${id}${lost.length === 0 ? "" : ` --lost ${lost.join(",")}`}`;
 }
 
@@ -21,7 +21,7 @@ export function printPlan(printer: Printer, assessment: Assessment): void {
   const { clusterId, log } = source;
   const [risks, nextCommand] = [
     describeRisks(assessment),
-    printer.hints.rewrite(applyCommand(plan)),
+    printer.hints.rewrite(recoverCommandLine(plan)),
   ];
   const voters = new Set([...log.voters, ...log.votersOutgoing]);
   const reachableVoterCount = voters.size - lost.filter(({ isVoter }) => isVoter).length;

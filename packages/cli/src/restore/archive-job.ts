@@ -52,7 +52,7 @@ export async function runArchiveJob<Result>(
     () => (parentFolder ??= openTarget(posix.dirname(location), options)),
   );
   using progress = new ProgressLine(context.stderr, context.options.quiet);
-  progress.show(() => `  replaying the archive: ${formatBytes(reader.readBytes, "binary")} read`);
+  progress.show(() => `  replaying the archive: ${formatBytes(reader.bytesRead, "binary")} read`);
   const job: ArchiveJob = { rootName: posix.basename(location), restore };
   const helperPath = fileURLToPath(import.meta.resolve("#lab"));
   const child = spawn(process.execPath, [helperPath, "archive", JSON.stringify(job)], {
@@ -85,7 +85,7 @@ export async function runArchiveJob<Result>(
  * that holds the archive.
  */
 class ArchiveReader {
-  readBytes = 0;
+  bytesRead = 0;
   /**
    * The first read error. It is reported only if the helper fails, because the helper may manage
    * without the file that could not be read.
@@ -106,7 +106,7 @@ class ArchiveReader {
       const value = await (isInParentFolder
         ? this.#read(await this.#openParent(), method, name.slice("../".length))
         : this.#read(this.#target, method, name));
-      if (value instanceof Uint8Array) this.readBytes += value.length;
+      if (value instanceof Uint8Array) this.bytesRead += value.length;
       return { id, value, hasFailed: false };
     } catch (error) {
       // The user's credentials may cover only the path that the user gave. So "access denied" in

@@ -110,7 +110,10 @@ function openPipedBackup(context: CommandContext): Promise<OpenedBackup> {
  * Calls `open` with the path of a temporary file, and unlinks the file when `open` returns.
  * Descriptors that `open` has opened stay valid.
  */
-async function withTemporaryFile<T>(what: string, open: (path: string) => Promise<T>): Promise<T> {
+async function withTemporaryFile<T>(
+  contentDescription: string,
+  open: (path: string) => Promise<T>,
+): Promise<T> {
   let folder: string | null = null;
   const removeFolder = (): void => {
     if (folder !== null) rmSync(folder, { recursive: true, force: true });
@@ -122,9 +125,9 @@ async function withTemporaryFile<T>(what: string, open: (path: string) => Promis
     return await open(join(folder, "backup"));
   } catch (error) {
     if (error instanceof BackupError || error instanceof CommandError) {
-      throw toUnreadableBackupError(what, error);
+      throw toUnreadableBackupError(contentDescription, error);
     }
-    throw new CommandError("failed", `cannot keep ${what} in ${tmpdir()}`, {
+    throw new CommandError("failed", `cannot keep ${contentDescription} in ${tmpdir()}`, {
       why: [(error as Error).message],
       try: ["set TMPDIR to a folder with enough space"],
       cause: error,

@@ -29,7 +29,7 @@ export class Hints {
   #endpoints: readonly string[] | null = null;
   #clusterName: string | null = null;
   /** The flags that chose the credentials, each followed by a space. */
-  #accessFlags = "";
+  #credentialFlags = "";
 
   constructor(commandPrefix: string, isCommand: (name: string) => boolean) {
     this.#commandPrefix = commandPrefix;
@@ -45,8 +45,8 @@ export class Hints {
    * Adds these credential flags to later hints. Credentials from environment variables need no
    * flags, because a pasted command runs in the same environment.
    */
-  setAccessFlags(flags: readonly string[]): void {
-    this.#accessFlags = flags.map((word) => `${quoteForShell(word)} `).join("");
+  setCredentialFlags(flags: readonly string[]): void {
+    this.#credentialFlags = flags.map((word) => `${quoteForShell(word)} `).join("");
   }
 
   /** Makes later hints target this local cluster. */
@@ -78,9 +78,9 @@ export class Hints {
     if (COMMANDS_WITHOUT_CLUSTER.test(command) || /\s--(?:name|endpoints)\b/u.test(command)) {
       return "";
     }
-    const omitsAccessFlags =
+    const omitsCredentialFlags =
       LOCAL_ONLY_COMMANDS.test(command) || /\s--(?:config|credentials|user)\b/u.test(command);
-    return `${this.#targetFlagFor(command)}${omitsAccessFlags ? "" : this.#accessFlags}`;
+    return `${this.#targetFlagFor(command)}${omitsCredentialFlags ? "" : this.#credentialFlags}`;
   }
 
   #targetFlagFor(command: string): string {

@@ -119,18 +119,18 @@ export class AccessFiles {
    * @param cluster The target if it is a local cluster, and otherwise null.
    * @throws CommandError `usage`.
    */
-  accessTo(cluster: LocalCluster | null): TargetConnection {
+  connectionTo(cluster: LocalCluster | null): TargetConnection {
     const config = this.#configFor(cluster);
     const credentialsSource = this.#chooseCredentials(cluster, config);
-    const details = targetFieldsFrom(cluster, config);
+    const fieldsFromClusterOrConfig = targetFieldsFrom(cluster, config);
     if (credentialsSource === null) {
-      return { settings: this.#settingsWithLogin(false), targetFields: details };
+      return { settings: this.#settingsWithLogin(false), targetFields: fieldsFromClusterOrConfig };
     }
     const credentials = loadCredentials(credentialsSource);
     const path = rereadablePath(credentialsSource);
     const targetFields = {
       ...(credentials.clusterId === null ? {} : { clusterId: credentials.clusterId }),
-      ...details,
+      ...fieldsFromClusterOrConfig,
       ...(path !== null && isClusterKey(credentials) ? { clusterKeyPath: path } : {}),
       credentialsSource: `from ${credentialsSource.source}`,
     };

@@ -187,7 +187,7 @@ export async function sendToNodes(
 }
 
 /** Replaces the injected link cuts (network partitions) on these nodes. */
-export function sendCuts(
+export function sendLinkCuts(
   observed: ObservedCluster,
   nodes: readonly NodeAddress[],
   cuts: readonly LinkCut[],

@@ -146,7 +146,7 @@ export function resolveTarget(context: CommandContext): Target {
   const files = new AccessFiles(context);
   const target = chooseTarget(context, files);
   context.printer.trace(`endpoints ${target.endpoints.join(",")}: ${target.endpointsSource}`);
-  const { settings, targetFields } = files.accessTo(target.cluster);
+  const { settings, targetFields } = files.connectionTo(target.cluster);
   if (targetFields.credentialsSource !== undefined) {
     context.printer.trace(`credentials: ${targetFields.credentialsSource}`);
   }

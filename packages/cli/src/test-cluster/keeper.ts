@@ -72,7 +72,7 @@ async function start(plan: ClusterPlan): Promise<KeptCluster> {
   const { size, restoreFrom, settings: userSettings = {} } = plan;
   const clusterId =
     typeof userSettings["cluster-id"] === "string" ? userSettings["cluster-id"] : "quorate";
-  const credentials = plan.secure === true && (await createKey(clusterId));
+  const credentials = plan.secure === true && (await createClusterKeyFile(clusterId));
   const addresses = (await claimPorts(2 * size)).ports.map((port) => `127.0.0.1:${port}`);
   const nodes = addresses.slice(0, size).map((address, at) => ({
     id: `n${at + 1}`,
@@ -110,7 +110,7 @@ async function start(plan: ClusterPlan): Promise<KeptCluster> {
   return { nodes, etcdEndpoints, credentials, security };
 }
 
-async function createKey(clusterId: string): Promise<string> {
+async function createClusterKeyFile(clusterId: string): Promise<string> {
   const pki = await import("@quorate/wire/pki");
   const path = join(folder, "cluster.key");
   const text = pki.serializeClusterKey(await pki.createClusterKey(clusterId));

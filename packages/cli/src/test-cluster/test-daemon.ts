@@ -2,7 +2,10 @@ import { existsSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { QuorateClient } from "@quorate/client/lib";
 
-import { childDaemonProgram, daemonEnvironment } from "../local-cluster/processes/node-process.ts";
+import {
+  childDaemonCommandLine,
+  daemonEnvironment,
+} from "../local-cluster/processes/node-process.ts";
 import { ChildDaemon } from "../process/child-daemon.ts";
 
 export const POLL_MS = 20;
@@ -52,7 +55,7 @@ export class TestDaemon extends ChildDaemon {
       }
       await sleep(POLL_MS);
     }
-    this.expectNoExit();
+    this.treatExitAsUnexpected();
   }
 
   /** Sends SIGTERM. Sends SIGKILL if the daemon has not exited within `SHUTDOWN_TIMEOUT_MS`. */
@@ -76,7 +79,7 @@ export class TestDaemon extends ChildDaemon {
         ([key, value]: [string, unknown]) => `--${key}${value === true ? "" : `=${String(value)}`}`,
       );
     let stderr = "";
-    this.spawn([...childDaemonProgram(), ...flags], {
+    this.spawn([...childDaemonCommandLine(), ...flags], {
       env: daemonEnvironment(),
       stdio: ["ignore", "inherit", "pipe", "ipc"],
       onErrorOutput: (text) => (stderr += text),

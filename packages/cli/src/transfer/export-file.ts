@@ -205,8 +205,8 @@ const NEWLINE_BYTE = 10;
 /** Scans a file that may be truncated. @throws CommandError `usage` if it is not an export. */
 async function readPartialExport(file: string, handle: FileHandle): Promise<PartialExport> {
   const { first, last, lineCount } = await findFirstAndLastLine(handle);
-  const head = first === null ? null : await lineAt(file, handle, first);
-  if (head?.kind !== "head" || last === null) {
+  const header = first === null ? null : await lineAt(file, handle, first);
+  if (header?.kind !== "head" || last === null) {
     throw new CommandError("usage", `${file} is not the beginning of an export`, {
       why: ["its first line is not an export header"],
       try: ["omit --resume to overwrite it"],
@@ -215,8 +215,8 @@ async function readPartialExport(file: string, handle: FileHandle): Promise<Part
   const lastLine = await lineAt(file, handle, last);
   const isComplete = lastLine.kind === "end";
   return {
-    revision: head.revision,
-    prefix: head.prefix,
+    revision: header.revision,
+    prefix: header.prefix,
     lastKey: lastLine.kind === "key" ? lastLine.key : null,
     count: isComplete ? lastLine.count : lineCount - 1,
     isComplete,
@@ -241,8 +241,8 @@ async function findFirstAndLastLine(handle: FileHandle): Promise<FoundLines> {
   const found: { first: LineSpan | null; last: LineSpan | null } = { first: null, last: null };
   let lineCount = 0;
   let start = 0;
-  for (let at = 0; ;) {
-    const { bytesRead } = await handle.read(chunk, 0, chunk.length, at);
+  for (let fileOffset = 0; ;) {
+    const { bytesRead } = await handle.read(chunk, 0, chunk.length, fileOffset);
     if (bytesRead === 0) return { ...found, lineCount };
     const filledChunk = chunk.subarray(0, bytesRead);
     for (
@@ -250,12 +250,12 @@ async function findFirstAndLastLine(handle: FileHandle): Promise<FoundLines> {
       end !== -1;
       end = filledChunk.indexOf(NEWLINE_BYTE, end + 1)
     ) {
-      found.last = { start, end: at + end + 1 };
+      found.last = { start, end: fileOffset + end + 1 };
       found.first ??= found.last;
       start = found.last.end;
       lineCount += 1;
     }
-    at += bytesRead;
+    fileOffset += bytesRead;
   }
 }
 

@@ -195,7 +195,7 @@ function decodeDocument(
     return { format: "env", ...decodeEnv(lines) };
   }
   if (options.format === undefined && !/^\s*[[{]/u.test(firstContentLine)) {
-    throw unknownFormat(lines.indexOf(firstContentLine) + 1);
+    throw unknownFormatError(lines.indexOf(firstContentLine) + 1);
   }
   const text = lines.join("\n");
   const document = parseJson(text);
@@ -235,7 +235,7 @@ function likelyCause(text: string, { message }: SyntaxError): string[] {
   return [];
 }
 
-function unknownFormat(line: number): CommandError {
+function unknownFormatError(line: number): CommandError {
   const message = `line ${line} is neither JSON nor NAME=value, so the input is in none of the formats`;
   return new CommandError("usage", message, {
     why: [`they are: ${Object.values(IMPORT_FORMATS).join("; ")}`],

@@ -6,7 +6,7 @@ import type { KeyWithLineNumber } from "./read-keys.ts";
  * Limits the range read that looks up a batch of keys: it may return this many records for each key
  * in the batch. If the read hits that limit, the keys that it did not find are read one by one.
  */
-const SCANNED_PER_KEY_MAX = 4;
+const SCANNED_RECORDS_PER_KEY_MAX = 4;
 
 /** A key that must be written, and its current modRevision (0 if it does not exist). */
 export interface PendingPut {
@@ -30,7 +30,7 @@ export async function findPendingPuts(
   const diff = new BatchDiff(keys, ifAbsent);
   // The keys are usually adjacent in the store too, so one range read finds them. The range's end
   // is exclusive, so the last key is read separately.
-  const limit = SCANNED_PER_KEY_MAX * keys.length;
+  const limit = SCANNED_RECORDS_PER_KEY_MAX * keys.length;
   let scanned = 0;
   for await (const stored of client.range({ from: first.key, to: last.key }, { limit })) {
     diff.compareWithStored(stored);

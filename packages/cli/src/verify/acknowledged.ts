@@ -9,7 +9,7 @@ interface KeyWrites {
   lastAcknowledgedValue: string | null;
   /** The values of writes whose outcome is unknown. */
   readonly unknownOutcomeValues: Set<string>;
-  hasUnknownDelete: boolean;
+  hasUnknownOutcomeDelete: boolean;
 }
 
 /** A key whose final state contradicts the acknowledged writes. */
@@ -43,7 +43,7 @@ export class Acknowledged {
   /** Records a write of `value` (null for a delete) that may take effect at any time, or never. */
   unknown(key: string, value: string | null): void {
     const keyWrites = this.#writesFor(key);
-    if (value === null) keyWrites.hasUnknownDelete = true;
+    if (value === null) keyWrites.hasUnknownOutcomeDelete = true;
     else keyWrites.unknownOutcomeValues.add(value);
   }
 
@@ -62,7 +62,7 @@ export class Acknowledged {
       revision: 0,
       lastAcknowledgedValue: null,
       unknownOutcomeValues: new Set<string>(),
-      hasUnknownDelete: false,
+      hasUnknownOutcomeDelete: false,
     };
     this.#writesByKey.set(key, created);
     return created;
@@ -70,9 +70,10 @@ export class Acknowledged {
 }
 
 function explainLoss(keyWrites: KeyWrites, finalRecord: KeyValue | null): string | null {
-  const { revision, lastAcknowledgedValue, unknownOutcomeValues, hasUnknownDelete } = keyWrites;
+  const { revision, lastAcknowledgedValue, unknownOutcomeValues, hasUnknownOutcomeDelete } =
+    keyWrites;
   if (finalRecord === null) {
-    if (lastAcknowledgedValue === null || hasUnknownDelete) return null;
+    if (lastAcknowledgedValue === null || hasUnknownOutcomeDelete) return null;
     return `"${lastAcknowledgedValue}" was acknowledged at revision ${revision}, but the key is gone`;
   }
   const text = Buffer.from(finalRecord.value).toString("utf8");

@@ -92,17 +92,23 @@ export interface CompareOptions {
  */
 export async function compareNodes(options: CompareOptions): Promise<Comparison> {
   const deadline = performance.now() + options.timeoutMs;
-  const seen = new StatesByIndex();
+  const reportedStates = new StatesByIndex();
   for (;;) {
     const statuses = await Promise.all(options.nodes.map((node) => fetchStatus(options, node)));
-    const answers = statuses.filter((status) => status !== null);
-    for (const status of answers) {
-      const explanation = seen.addAndCompare(status);
+    const receivedStatuses = statuses.filter((status) => status !== null);
+    for (const status of receivedStatuses) {
+      const explanation = reportedStates.addAndCompare(status);
       if (explanation !== null) return { kind: "diverged", explanation };
     }
-    const [firstStatus] = answers;
-    const isCaughtUp = answers.every(({ lastApplied }) => lastApplied === firstStatus?.lastApplied);
-    if (firstStatus !== undefined && isCaughtUp && answers.length === options.nodes.length) {
+    const [firstStatus] = receivedStatuses;
+    const isCaughtUp = receivedStatuses.every(
+      ({ lastApplied }) => lastApplied === firstStatus?.lastApplied,
+    );
+    if (
+      firstStatus !== undefined &&
+      isCaughtUp &&
+      receivedStatuses.length === options.nodes.length
+    ) {
       const { lastApplied, revision } = firstStatus;
       return { kind: "equal", lastApplied, revision };
     }
@@ -146,8 +152,8 @@ function describeAppliedIndexes(
   statuses: readonly (NodeStatus | null)[],
 ): string {
   return nodes
-    .map(({ id }, at) => {
-      const status = statuses[at] ?? null;
+    .map(({ id }, nodeIndex) => {
+      const status = statuses[nodeIndex] ?? null;
       return status === null ? `${id} is unreachable` : `${id} at entry ${status.lastApplied}`;
     })
     .join(", ");

@@ -52,7 +52,7 @@ const CATCH_UP_LIMITS = { stallMs: 30_000, totalMs: 600_000 };
 const PAUSE_BETWEEN_FAULTS_MS = { min: 200, max: 1_200 };
 
 /** No new fault is injected if the run has less time left than this. */
-const SHORTEST_ROUND_MS = 200;
+const MIN_TIME_LEFT_FOR_FAULT_MS = 200;
 
 /** The probability of injecting a second fault during the first. */
 const OVERLAP_PROBABILITY = 0.3;
@@ -74,11 +74,11 @@ export class Nemesis {
   readonly #options: NemesisOptions;
   readonly #startedMs: number = performance.now();
   /** Yields the kinds of fault in random order, each once before any repeats. */
-  readonly #kindRotation: Rotation<FaultKind>;
+  readonly #shuffledKinds: Rotation<FaultKind>;
 
   constructor(options: NemesisOptions) {
     this.#options = options;
-    this.#kindRotation = new Rotation(options.kinds);
+    this.#shuffledKinds = new Rotation(options.kinds);
   }
 
   /** Runs for `durationMs` or until `signal` aborts. All faults are healed on return. */
@@ -86,7 +86,7 @@ export class Nemesis {
     const endMs = performance.now() + durationMs;
     try {
       await this.#sleepRandom(PAUSE_BETWEEN_FAULTS_MS, endMs, signal);
-      while (performance.now() < endMs - SHORTEST_ROUND_MS && !signal.aborted) {
+      while (performance.now() < endMs - MIN_TIME_LEFT_FOR_FAULT_MS && !signal.aborted) {
         await this.#runFaultRound(durationMs, endMs, signal);
         await this.#sleepRandom(PAUSE_BETWEEN_FAULTS_MS, endMs, signal);
       }
@@ -110,12 +110,12 @@ export class Nemesis {
   async #runFaultRound(durationMs: number, endMs: number, signal: AbortSignal): Promise<void> {
     const { random, kinds } = this.#options;
     const maxFaultDurationMs = Math.max(300, durationMs / scaleIfSlow(3 * kinds.length));
-    const firstKind = this.#kindRotation.next(random);
+    const firstKind = this.#shuffledKinds.next(random);
     const records = [await this.#inject(firstKind, signal)];
     if (kinds.length > 1 && random.chance(OVERLAP_PROBABILITY) && performance.now() < endMs) {
       await this.#keepFaultActive(firstKind, maxFaultDurationMs / 2, endMs, signal);
-      const secondKind = this.#kindRotation.next(random);
-      if (secondKind === firstKind) this.#kindRotation.putBack(secondKind);
+      const secondKind = this.#shuffledKinds.next(random);
+      if (secondKind === firstKind) this.#shuffledKinds.putBack(secondKind);
       else records.push(await this.#inject(secondKind, signal));
     }
     await this.#keepFaultActive(firstKind, maxFaultDurationMs, endMs, signal);
@@ -143,7 +143,7 @@ export class Nemesis {
     };
     if (event.kind === "missed") {
       nextWrite.cancel();
-      this.#kindRotation.putBack(kind);
+      this.#shuffledKinds.putBack(kind);
     } else {
       void nextWrite.served.then((tookMs) => {
         record.writesResumedAfterMs = tookMs;

@@ -67,7 +67,7 @@ function statsByKind(faults: readonly FaultRecord[]): FaultStats[] {
  * The statistics and findings as text. `verdict.tier` names the algorithm that checked
  * linearizability.
  */
-export function verifyLines(report: VerifyReport, paint: Painter): string[] {
+export function verifyReportLines(report: VerifyReport, paint: Painter): string[] {
   const { counts, workloadMs, verdict, comparison } = report;
   const perSecond = Math.round((counts.ok * 1_000) / workloadMs);
   const lines = [
@@ -133,7 +133,7 @@ function faultFields(record: FaultRecord): JsonValue {
 }
 
 /** The report as JSON fields. */
-export function verifyFields(report: VerifyReport): Record<string, JsonValue> {
+export function verifyReportJsonFields(report: VerifyReport): Record<string, JsonValue> {
   const { counts, verdict, comparison } = report;
   return {
     passed: report.problems.length === 0,

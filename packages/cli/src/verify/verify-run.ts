@@ -129,7 +129,7 @@ async function runWorkloadWithFaults(
 ): Promise<WorkloadRun> {
   const { target, durationMs, seed } = options;
   const beganMs = performance.now();
-  const availability = new Availability(beganMs);
+  const writeAvailability = new Availability(beganMs);
   const workload = new Workload({
     endpoints: target.nodes.map(({ address }) => address),
     clients: options.clients,
@@ -139,13 +139,13 @@ async function runWorkloadWithFaults(
     timeoutMs: scaleIfSlow(OPERATION_TIMEOUT_MS),
     record: (operation) => history.append(operation),
     room: () => history.room(),
-    onAcknowledged: (callMs, returnMs) => availability.acknowledged(callMs, returnMs),
+    onAcknowledged: (callMs, returnMs) => writeAvailability.acknowledged(callMs, returnMs),
   });
-  const nemesis = new Nemesis({
+  const faultInjector = new Nemesis({
     kinds: options.faults,
     target,
     random: new Dice(`faults/${seed}`),
-    availability,
+    availability: writeAvailability,
     onRecord: options.onFault,
   });
   workload.start();
@@ -157,14 +157,14 @@ async function runWorkloadWithFaults(
   const signal = AbortSignal.any([options.signal, workload.signal]);
   let longestGapMs = 0;
   try {
-    if (options.faults.length > 0) await nemesis.run(durationMs, signal);
+    if (options.faults.length > 0) await faultInjector.run(durationMs, signal);
     else await waitFor(durationMs, signal);
   } finally {
-    longestGapMs = availability.longestGapMs(performance.now());
+    longestGapMs = writeAvailability.longestGapMs(performance.now());
     await workload.stop();
   }
   const workloadMs = performance.now() - beganMs;
-  return { workload, faults: nemesis.records, workloadMs, longestGapMs };
+  return { workload, faults: faultInjector.records, workloadMs, longestGapMs };
 }
 
 async function waitFor(durationMs: number, signal: AbortSignal): Promise<void> {

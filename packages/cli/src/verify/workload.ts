@@ -21,7 +21,7 @@ const SCHEDULE_LAG_MAX_MS = 100;
 const HOT_KEYS = 4;
 const COLD_KEYS = 200;
 const COUNTER_KEYS = 2;
-const CHAIN_KEYS = 2;
+const LIST_KEYS = 2;
 
 /**
  * After this many uses, the hot keys and counter keys are replaced by a new generation of keys.
@@ -33,7 +33,7 @@ const USES_PER_GENERATION = 1500;
  * The maximum length of a list that clients append to. When a list is full, a new key is used, to
  * keep values short.
  */
-export const CHAIN_LENGTH_MAX = 40;
+export const LIST_LENGTH_MAX = 40;
 
 /** The fraction of reads and writes that go to the hot keys. */
 const HOT_FRACTION = 0.6;
@@ -195,7 +195,7 @@ const STEP_PERCENTAGES: readonly (readonly [number, Step])[] = [
   [40, read],
   [30, write],
   [6, remove],
-  [10, writeOnCondition],
+  [10, conditionalWrite],
   [7, increment],
   [7, append],
 ];
@@ -237,7 +237,7 @@ async function remove({ runner, random, keys }: StepContext): Promise<OperationO
   return [await runner.delete(keys.register(random), null)];
 }
 
-async function writeOnCondition(context: StepContext): Promise<OperationOutcome[]> {
+async function conditionalWrite(context: StepContext): Promise<OperationOutcome[]> {
   const { runner, random, keys } = context;
   const key = keys.register(random);
   const { outcome, found } = await readKey(context, key);
@@ -276,12 +276,12 @@ async function append(context: StepContext): Promise<OperationOutcome[]> {
   const key = keys.chain(random);
   const { outcome, found } = await readKey(context, key);
   if (outcome !== "ok") return [outcome];
-  const chain = found === null ? [] : textOf(found.value).split(",");
-  if (chain.length >= CHAIN_LENGTH_MAX) {
+  const items = found === null ? [] : textOf(found.value).split(",");
+  if (items.length >= LIST_LENGTH_MAX) {
     keys.chainIsFull(key);
     return [outcome];
   }
-  const value = [...chain, runner.newValue()].join(",");
+  const value = [...items, runner.newValue()].join(",");
   return [outcome, await runner.put(key, value, found?.modRevision ?? 0)];
 }
 
@@ -312,7 +312,7 @@ class RateLimiter {
 export class KeySpace {
   readonly #prefix: string;
   readonly #used = new Set<string>();
-  readonly #chainGenerations: number[] = Array.from({ length: CHAIN_KEYS }, () => 0);
+  readonly #listGenerations: number[] = Array.from({ length: LIST_KEYS }, () => 0);
   #uses = 0;
 
   constructor(prefix: string) {
@@ -343,15 +343,15 @@ export class KeySpace {
 
   /** Picks a key whose value is a list that clients append to. */
   chain(random: Dice): string {
-    const number = random.below(CHAIN_KEYS);
-    return this.#prefixAndRecord(`chain-${number}-${this.#chainGenerations[number] ?? 0}`);
+    const number = random.below(LIST_KEYS);
+    return this.#prefixAndRecord(`chain-${number}-${this.#listGenerations[number] ?? 0}`);
   }
 
   /** Marks the list at `key` as full, so that later appends use a new key. */
   chainIsFull(key: string): void {
-    this.#chainGenerations.forEach((generation, number) => {
+    this.#listGenerations.forEach((generation, number) => {
       if (key === `${this.#prefix}chain-${number}-${generation}`) {
-        this.#chainGenerations[number] = generation + 1;
+        this.#listGenerations[number] = generation + 1;
       }
     });
   }

@@ -56,9 +56,9 @@ function describeElectionEvents({ report, events }: Evidence): string[] {
   const statuses = statusesIn(report);
   const eventFacts = statuses.flatMap(({ nodeId: node, clusterId }) => {
     const nodeEvents = events.get(node) ?? [];
-    const lastLeaderAt = nodeEvents.findLastIndex(announcesLeader);
+    const lastLeaderEventIndex = nodeEvents.findLastIndex(announcesLeader);
     const electionEvents = nodeEvents
-      .slice(lastLeaderAt + 1)
+      .slice(lastLeaderEventIndex + 1)
       .filter(({ kind }) => ELECTION_EVENTS.includes(kind));
     let atMs = -Infinity;
     return electionEvents
@@ -93,11 +93,11 @@ const ELECTION_IN_PROGRESS_CAUSE: Cause = {
 function leaderIn({ report, events }: Evidence): NodeStatus | null {
   const lastLeadershipEvent = events
     .get(report.leader?.id ?? "")
-    ?.findLast((one) => one.kind === "steppedDown" || announcesLeader(one));
+    ?.findLast((event) => event.kind === "steppedDown" || announcesLeader(event));
   return lastLeadershipEvent?.kind === "steppedDown" ? null : leaderStatus(report);
 }
 
-function cutOffText({ nodeId, currentTerm }: NodeStatus): string {
+function describeIsolatedLeader({ nodeId, currentTerm }: NodeStatus): string {
   return `${nodeId} still leads term ${currentTerm}, but hears from no majority, so it cannot commit`;
 }
 
@@ -115,7 +115,7 @@ export function whyNoLeader(evidence: Evidence): Answer {
     };
   }
   if (isCutOffLeader(leader)) {
-    return { problemExists: true, verdict: `${cutOffText(leader)}.`, causes, facts };
+    return { problemExists: true, verdict: `${describeIsolatedLeader(leader)}.`, causes, facts };
   }
   const { nodeId: id, currentTerm: term } = leader;
   const nonFollowers = statusesIn(report)
@@ -143,9 +143,9 @@ export function whyNotCommitted(evidence: Evidence, index: LogIndex): Answer {
     ({ nodeId, lastLogIndex, durableIndex, commitIndex }) =>
       `${nodeId} has entries up to ${lastLogIndex}, stored up to ${durableIndex}, committed up to ${commitIndex}`,
   );
-  const committedOn = statuses.find(({ commitIndex }) => commitIndex >= index);
-  if (committedOn !== undefined) {
-    const term = reportedTermAt(committedOn, index);
+  const nodeThatCommitted = statuses.find(({ commitIndex }) => commitIndex >= index);
+  if (nodeThatCommitted !== undefined) {
+    const term = reportedTermAt(nodeThatCommitted, index);
     const divergent = statuses
       .filter((status) => term !== null && (reportedTermAt(status, index) ?? term) !== term)
       .map(({ nodeId }) => nodeId);
@@ -215,7 +215,7 @@ export function whyReadOnly(evidence: Evidence): Answer {
   const causes = findQuorumRisks(report);
   const facts = [
     isCutOffLeader(leader)
-      ? cutOffText(leader)
+      ? describeIsolatedLeader(leader)
       : `${nodeId} is the leader, and its store uses ${storeBytes} of at most ${storeMaxBytes} bytes`,
   ];
   if (storeMaxBytes > 0 && storeBytes >= storeMaxBytes) {

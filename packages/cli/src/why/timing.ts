@@ -38,7 +38,7 @@ const ELECTION_COUNT_WINDOW_MS = 600_000;
 export function checkTiming(nodes: readonly NodeTiming[]): TimingCheck[] {
   const timeoutMs = Math.min(...nodes.map(({ status }) => status.electionTimeoutMs));
   return [
-    checkBroadcast(nodes, timeoutMs),
+    checkBroadcastTime(nodes, timeoutMs),
     checkPauses(nodes, timeoutMs),
     checkTimeBetweenFailures(nodes, timeoutMs),
     checkSettingsMatch(nodes),
@@ -72,7 +72,7 @@ function injectedDelayAdvice(nodes: readonly NodeTiming[], kind: "disk" | "link"
   return isInjected ? "remove the injected delay, then measure again: quorate heal" : null;
 }
 
-function checkBroadcast(nodes: readonly NodeTiming[], timeoutMs: number): TimingCheck {
+function checkBroadcastTime(nodes: readonly NodeTiming[], timeoutMs: number): TimingCheck {
   const [slowDiskNode, syncMs] = findWorstNode(nodes, (node) => node.syncP50Ms);
   const [slowLinkNode, roundTripMs] = findWorstNode(nodes, (node) => node.roundTripMs);
   const broadcastMs = syncMs + roundTripMs;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { stripVTControlCharacters } from "node:util";
-import { LookupClient } from "../../src/dash/controls/lookups.ts";
+import { LookupClientProvider } from "../../src/dash/controls/lookups.ts";
 import { frameLines } from "../../src/dash/screens/frame.ts";
 import type { ScreenModel } from "../../src/dash/screens/model.ts";
 import { createStreamClient } from "../../src/dash-state/stream.ts";
@@ -41,7 +41,7 @@ test("dashboard: the node table marks a joining voter, and shows no election tim
 });
 
 test("dashboard: keeps one client per node for looking up keys", (t) => {
-  const clients = new LookupClient(() => createStreamClient(["127.0.0.1:7001"]));
+  const clients = new LookupClientProvider(() => createStreamClient(["127.0.0.1:7001"]));
   t.after(() => clients.close());
   const [n1, n2] = SITUATIONS.partitioned().press().view.rows;
   assert.ok(n1 !== undefined && n2 !== undefined);

@@ -129,7 +129,7 @@ test("the slow-motion and sequence pages fit terminals from 40x8 to 200x60", asy
 
 test("the demo load is refused on a cluster that was not started on this machine", () => {
   const { ui } = driven().press("l");
-  assert.equal(ui.isLoadRunning, false);
+  assert.equal(ui.isDemoLoadRunning, false);
   assert.match(ui.message?.text ?? "", /only on a cluster started on this machine/u);
 });
 

@@ -10,7 +10,7 @@ import { addSimulation } from "../../src/lab/film/simulated-film.ts";
 import { COURSE, STORIES } from "../../src/lab/stories/index.ts";
 
 const DAY_MS = 86_400_000;
-const PLAYING = { waitsForEnter: false, endsByItself: false };
+const PLAYING = { waitsForEnter: false, finishesAutomatically: false };
 
 async function simulated(name: string): Promise<FilmEditor> {
   const film = new FilmEditor(name, "A question");
@@ -147,7 +147,7 @@ test("Raft demo player: --step waits for Enter before each new caption and at th
 
 test("Raft demo player: waits at the last recorded step, and continues when more steps are recorded", async () => {
   const film = { name: "tour", steps: figure8.steps.slice(0, 2), isComplete: false };
-  const player = new StoryPlayer(film, { ...PLAYING, endsByItself: true });
+  const player = new StoryPlayer(film, { ...PLAYING, finishesAutomatically: true });
   fastForward(player);
   assert.equal(await Promise.race([player.ended, Promise.resolve("waiting")]), "waiting");
   Object.assign(film, { steps: figure8.steps, isComplete: true });

@@ -37,7 +37,7 @@ test("hints: --name is added to a suggested command only if the command needs th
 test("hints: a key that looks like a flag is not mistaken for a cluster option", () => {
   const named = hints("quorate");
   named.setCluster("ux");
-  named.setAccessFlags(["--user", "ann"]);
+  named.setCredentialFlags(["--user", "ann"]);
   const keys = ["a --name x", "it's --user x", "\n' --endpoints x"].map(quoteForShell);
   for (const key of [...keys, "-- --config"]) {
     assert.equal(named.rewrite(`quorate get ${key}`), `quorate --name ux --user ann get ${key}`);

@@ -95,7 +95,7 @@ test("a block of shell steps printed by the CLI stops at the first failing step"
   assertStops(cwd, block);
 });
 
-test("the shell steps printed by quorate new stop at the first failing step", async (t) => {
+test("the shell steps printed by 'quorate new' stop at the first failing step", async (t) => {
   const cwd = temporaryFolder(t);
   const around = { environment: {}, commandPrefix: "quorate", scriptPath: "quorate" };
   const args = ["new", "prod", "10.0.0.1", "10.0.0.2", "--dir", join(cwd, "prod")];

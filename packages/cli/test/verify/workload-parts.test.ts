@@ -11,7 +11,7 @@ import { Dice } from "../../src/verify/dice.ts";
 import { Rotation } from "../../src/verify/faults/rotation.ts";
 import { HistoryFile } from "../../src/verify/history-file.ts";
 import { OperationClock } from "../../src/verify/operation-runner.ts";
-import { CHAIN_LENGTH_MAX, KeySpace } from "../../src/verify/workload.ts";
+import { LIST_LENGTH_MAX, KeySpace } from "../../src/verify/workload.ts";
 
 test("workload random generator: the same seed gives the same sequence, while other seeds and child generators give different ones", () => {
   const throws = (dice: Dice): number[] => Array.from({ length: 8 }, () => dice.below(1_000));
@@ -56,7 +56,7 @@ test("workload: hot keys are replaced over time, so that each key's history stay
   const chain = keys.chain(dice);
   keys.chainIsFull(chain);
   const later = Array.from({ length: 40 }, () => keys.chain(dice));
-  assert.ok(!later.includes(chain), `${chain} goes on beyond ${CHAIN_LENGTH_MAX}`);
+  assert.ok(!later.includes(chain), `${chain} goes on beyond ${LIST_LENGTH_MAX}`);
 });
 
 test("history recording: rounding timestamps to microseconds never makes one client's consecutive operations overlap", () => {

@@ -22,7 +22,7 @@ import {
 import { surveyNodes } from "../connection/survey.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { trackRemainingLimits, toRequestOptions } from "../store/call-scope.ts";
-import { isUnbounded, type Keys, keysArgument } from "../values/keys.ts";
+import { isUnbounded, type Keys, parseKeysArgument } from "../values/keys.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import type { Fields } from "../arguments/option-rules.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
@@ -145,7 +145,7 @@ export class Auth {
    */
   async deleteUser(user: string, options?: OrDefault<RequestOptions>): Promise<AuthChangeResult> {
     parseChanges([{ kind: "deleteUser", user }]);
-    const remainingOptions = this.#remainingOptions(
+    const remainingOptions = this.#startSharedTimeout(
       new PassedOptions(options, CANCELLATION_OPTION_NAMES),
     );
     return await this.change(
@@ -166,7 +166,7 @@ export class Auth {
     const changes = [{ kind: "revokeCertificate", user, serial }] as const;
     parseChanges(changes);
     const passedOptions = new PassedOptions(options, [...CANCELLATION_OPTION_NAMES, "ownCa"]);
-    const remainingOptions = this.#remainingOptions(passedOptions);
+    const remainingOptions = this.#startSharedTimeout(passedOptions);
     if (!passedOptions.flag("ownCa", false)) {
       const userInfo = (await this.info(remainingOptions())).users.find(
         ({ name }) => name === user,
@@ -246,7 +246,7 @@ export class Auth {
    * Returns a function that gives the request options with the time that remains, so that several
    * requests share one timeout.
    */
-  #remainingOptions(passedOptions: PassedOptions): () => RequestOptions {
+  #startSharedTimeout(passedOptions: PassedOptions): () => RequestOptions {
     const remainingLimits = trackRemainingLimits(
       this.#calls.context.platform.stack,
       this.#calls.limitsOf(passedOptions),
@@ -269,13 +269,13 @@ export class Auth {
       const remainingLimits = trackRemainingLimits(this.#calls.context.platform.stack, limits);
       const client = await this.#findPlaintextClient(limits);
       if (client !== null) {
-        const clientsAndRemedy = `plaintext clients, such as ${client}: give them credentials`;
+        const messageSuffix = `plaintext clients, such as ${client}: give them credentials`;
         // Without `force`, only warn: programs written for release 0.3 do not pass that option, and
         // expect the change to succeed.
         if (passedOptions.get("force") === false) {
-          throw invalidError(`requiring TLS would lock out ${clientsAndRemedy}, or pass force`);
+          throw invalidError(`requiring TLS would lock out ${messageSuffix}, or pass force`);
         }
-        this.#calls.context.platform.warn?.(`requiring TLS locks out ${clientsAndRemedy}`);
+        this.#calls.context.platform.warn?.(`requiring TLS locks out ${messageSuffix}`);
       }
       limits = remainingLimits();
     }
@@ -371,7 +371,7 @@ function parsePermission({ type, keys }: Fields): KeyPermission {
 }
 
 function parseRange(keys: unknown): KeyRange {
-  const range = keysArgument(keys);
+  const range = parseKeysArgument(keys);
   const { key, rangeEnd } = range;
   if (rangeEnd.length === 0 || isUnbounded(rangeEnd) || Buffer.compare(key, rangeEnd) < 0) {
     return range;

@@ -217,7 +217,7 @@ export class LinkSubscription implements Subscription, ClientResource {
   #markEnded(): boolean {
     if (this.#ended) return false;
     this.#ended = true;
-    this.#calls.remove(this);
+    this.#calls.removeResource(this);
     return true;
   }
 }

@@ -89,13 +89,13 @@ function encodeCall(name: string, input: unknown): Uint8Array {
 /**
  * Returns the result in `reply`, or throws the error that the reply reports. If the cluster's
  * application was not made with `defineApplication`, the reply cannot be decoded. The thrown error
- * then has `outcomeIfUntyped` as its outcome, which says whether the call may have taken effect.
+ * then has `outcomeIfUndecodable` as its outcome, which says whether the call may have taken effect.
  */
-function decodeReply(reply: Uint8Array, outcomeIfUntyped: RequestError["outcome"]): unknown {
+function decodeReply(reply: Uint8Array, outcomeIfUndecodable: RequestError["outcome"]): unknown {
   const status = readReplyStatus(reply);
   if (status === null) {
     const message = "the cluster's application was not made with defineApplication";
-    throw new RequestError("invalid", outcomeIfUntyped, { message });
+    throw new RequestError("invalid", outcomeIfUndecodable, { message });
   }
   const value = readReplyValue(reply);
   if (status === "ok") return value;

@@ -31,7 +31,7 @@ export interface Declaration {
 
 type State = Record<string, unknown>;
 
-interface CheckedCall {
+interface ValidatedCall {
   readonly name: string;
   readonly handler: Handler;
   readonly input: unknown;
@@ -109,15 +109,15 @@ export class DeclaredApplication implements TypedApplication {
   }
 
   hash(): Uint8Array {
-    const originals = new Map<unknown, object>();
+    const substitutes = new Map<unknown, object>();
     if (this.#undeclaredFields.length > 0) {
       const hashedEntries = Object.entries(this.#state).filter(
         ([key]) => !this.#undeclaredFields.includes(key),
       );
-      originals.set(this.#state, Object.fromEntries(hashedEntries));
+      substitutes.set(this.#state, Object.fromEntries(hashedEntries));
     }
     return createHash("sha256")
-      .update(packData(this.#state, { isChecked: true, originals }))
+      .update(packData(this.#state, { isChecked: true, originals: substitutes }))
       .digest();
   }
 
@@ -141,7 +141,7 @@ export class DeclaredApplication implements TypedApplication {
    * Looks up the call's handler and validates its argument. Returns an encoded error reply if the
    * name or the argument is invalid.
    */
-  #parseCall(kind: "command" | "query", call: Uint8Array): CheckedCall | Uint8Array {
+  #parseCall(kind: "command" | "query", call: Uint8Array): ValidatedCall | Uint8Array {
     const name = readCallName(call);
     const handler = this.#declaration[kind].get(name);
     if (handler === undefined) {

@@ -107,7 +107,7 @@ function arrayMethods(array: unknown[], access: StateAccess): Methods {
   const createSearchMethod =
     (method: "includes" | "indexOf" | "lastIndexOf") =>
     (item: unknown, ...from: [number?]) => {
-      const items = isScalar(item) ? array : array.map((one) => access.original(one));
+      const items = isScalar(item) ? array : array.map((element) => access.original(element));
       return items[method](access.original(item), ...from);
     };
   return {

@@ -111,8 +111,8 @@ export class StateTransaction implements StateAccess {
   commit(): void {
     if (this.#handlerObjects.size === 0) return;
     for (const [array, [start, end]] of this.#writtenRanges) {
-      for (let at = start; at < Math.min(end, array.length); at += 1) {
-        if (this.#handlerObjects.has(array[at])) this.#writtenKeys.push([array, at]);
+      for (let index = start; index < Math.min(end, array.length); index += 1) {
+        if (this.#handlerObjects.has(array[index])) this.#writtenKeys.push([array, index]);
       }
     }
     const handlerObjectsByContainer = new Map<object, Map<unknown, unknown>>();
@@ -131,8 +131,8 @@ export class StateTransaction implements StateAccess {
       keepsOriginal: (original) => !this.#handlerObjects.has(original),
     });
     const copies = unflatten(flattened) as Map<unknown, unknown>[];
-    for (const [at, container] of [...handlerObjectsByContainer.keys()].entries()) {
-      for (const [key, copy] of copies[at] ?? []) asEntries(container).set(key, copy);
+    for (const [index, container] of [...handlerObjectsByContainer.keys()].entries()) {
+      for (const [key, copy] of copies[index] ?? []) asEntries(container).set(key, copy);
     }
     this.#restoreHandlerObjects();
   }

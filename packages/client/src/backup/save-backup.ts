@@ -306,7 +306,7 @@ interface BackupSources {
 function compareSources(a: NodeStatus, b: NodeStatus, isStale: boolean): number {
   // Prefer a node that reports no difference between its state and the leader's, because the
   // leader's state produced the replies that clients saw.
-  const byDivergence = Number(hasDivergenceAlarm(a)) - Number(hasDivergenceAlarm(b));
+  const byDivergence = Number(differsFromLeader(a)) - Number(differsFromLeader(b));
   const byProgress = b.lastApplied - a.lastApplied;
   const byRole = roleRank(a) - roleRank(b);
   const criteria = isStale
@@ -315,7 +315,7 @@ function compareSources(a: NodeStatus, b: NodeStatus, isStale: boolean): number 
   return criteria.find((order) => order !== 0) ?? 0;
 }
 
-function hasDivergenceAlarm({ differsFrom }: NodeStatus): boolean {
+function differsFromLeader({ differsFrom }: NodeStatus): boolean {
   return (differsFrom ?? null) !== null;
 }
 
@@ -364,10 +364,12 @@ class BackupTransfer {
   /** The bytes of the backup file, not yet verified. */
   async *chunks(): AsyncGenerator<Uint8Array> {
     const pending: Promise<ReadBackupReply>[] = [];
-    const readsAbort = new JoinedSignal(this.#limits.signal);
+    const readAbortController = new JoinedSignal(this.#limits.signal);
     try {
       for (;;) {
-        while (pending.length < READS_IN_FLIGHT) pending.push(this.#read(readsAbort.signal));
+        while (pending.length < READS_IN_FLIGHT) {
+          pending.push(this.#read(readAbortController.signal));
+        }
         const next = pending.shift();
         if (next === undefined) return;
         const reply = await this.#withIdleTimeout(next);
@@ -375,7 +377,7 @@ class BackupTransfer {
         if (reply.isLast) return;
       }
     } finally {
-      readsAbort.abort();
+      readAbortController.abort();
     }
   }
 

@@ -145,7 +145,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   #lastFailedEndpoint: string | null = null;
   #lastErrorReply: AnswerError | null = null;
   /** Whether an earlier attempt may have taken effect, or still may. */
-  #mayHaveEffect = false;
+  #mayHaveBeenApplied = false;
   #settled = false;
 
   constructor(context: CallContext, { request, effect, limits, owner, trace }: CallSpec<Result>) {
@@ -320,7 +320,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
       return;
     }
     this.#trace?.retry(endpoint, reply.code);
-    if (reply.outcome === "unknown") this.#mayHaveEffect = true;
+    if (reply.outcome === "unknown") this.#mayHaveBeenApplied = true;
     (this.#triedEndpoints ??= []).push(endpoint);
     const redirect = this.#redirectTarget(reply) ?? this.#nextReadEndpoint(reply);
     if (redirect !== null) {
@@ -345,7 +345,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
    */
   #outcomeOf({ code, outcome }: ErrorReply): Outcome {
     if (this.#effect === "read" || code === "conditionFailed") return "notApplied";
-    return this.#mayHaveEffect ? "unknown" : outcome;
+    return this.#mayHaveBeenApplied ? "unknown" : outcome;
   }
 
   /**
@@ -383,17 +383,17 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   }
 
   onConnectionFailed(endpoint: string, error: ConnectionError, sent: boolean): void {
-    const mayBeReachable =
+    const mayBeStaleConnection =
       this.#attempt?.isOnReusedConnection === true && error.kind !== "helloRefused";
     this.#endAttempt();
     this.#attemptLog.add(endpoint, this.#context.nodes.nodeIdAt(endpoint), error);
     this.#context.nodes.forgetLeader(endpoint);
     this.#lastFailedEndpoint = endpoint;
-    if (sent) this.#mayHaveEffect = true;
+    if (sent) this.#mayHaveBeenApplied = true;
     if (sent && this.#effect === "write") {
       const why = `${describeAttempts(this.#attemptLog)}; the node may have received the ${this.#request.operationName}`;
       this.#fail("connectionLost", "unknown", why, error);
-    } else if (this.#request.pinnedTo === null || mayBeReachable) {
+    } else if (this.#request.pinnedTo === null || mayBeStaleConnection) {
       this.#trace?.retry(endpoint, error.kind);
       this.#retry();
     } else {
@@ -526,7 +526,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
    */
   #abandonAttempt(attempt: CurrentAttempt, message: string): void {
     const { endpoint, request } = attempt;
-    if (request?.sent === true) this.#mayHaveEffect = true;
+    if (request?.sent === true) this.#mayHaveBeenApplied = true;
     request?.abandon();
     const error = this.#context.nodes.link(endpoint).createTimeoutError(message);
     this.#trace?.retry(endpoint, error.kind);
@@ -594,7 +594,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   }
 
   #currentOutcome(): Outcome {
-    const mayHaveBeenReceived = this.#attempt?.request?.sent === true || this.#mayHaveEffect;
+    const mayHaveBeenReceived = this.#attempt?.request?.sent === true || this.#mayHaveBeenApplied;
     return mayHaveBeenReceived && this.#effect !== "read" ? "unknown" : "notApplied";
   }
 

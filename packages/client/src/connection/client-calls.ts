@@ -52,7 +52,7 @@ export interface ClientResource {
    * cluster's history of writes has then changed, so earlier revisions and leases may be invalid.
    * Present only if that affects the object.
    */
-  historyChanged?(error: RequestError): void;
+  onHistoryChanged?(error: RequestError): void;
 }
 
 /**
@@ -114,13 +114,13 @@ export class CallRunner {
   historyChanged(why: string): void {
     const error = historyChangedError(why);
     const resources = [...this.#resources].filter(
-      (resource) => resource.historyChanged !== undefined,
+      (resource) => resource.onHistoryChanged !== undefined,
     );
     this.#unreportedHistoryError = resources.length === 0 ? error : null;
     this.#sessions?.abandon(error);
     this.#sessions &&= this.#createSessions();
     this.context.inFlight.historyChanged(why);
-    for (const resource of resources) resource.historyChanged?.(error);
+    for (const resource of resources) resource.onHistoryChanged?.(error);
   }
 
   /** Returns and clears a `historyChanged` error that the application has not seen yet, if any. */
@@ -158,8 +158,8 @@ export class CallRunner {
         const request = build(() => null);
         this.#startCall({ request, effect: request.effect, limits, owner, trace });
       } else {
-        const send: SendWrite<Result> = (operation, remaining, sessionWrite) => {
-          const request = build(operation);
+        const send: SendWrite<Result> = (getSessionOperation, remainingLimits, sessionWrite) => {
+          const request = build(getSessionOperation);
           const isDeduplicated =
             request.isApplicationCommand !== true || sessions.deduplicatesCommands;
           this.#startCall({
@@ -170,7 +170,7 @@ export class CallRunner {
                   sessions,
                 ),
             effect: isDeduplicated ? "once" : "write",
-            limits: remaining,
+            limits: remainingLimits,
             owner: sessionWrite,
             trace,
           });
@@ -206,7 +206,7 @@ export class CallRunner {
     this.#resources.add(resource);
   }
 
-  remove(resource: ClientResource): void {
+  removeResource(resource: ClientResource): void {
     this.#resources.delete(resource);
   }
 
@@ -426,7 +426,7 @@ function withoutDeduplication<Result>(
 
 /** Sends a write with its session id and serial number, and reports the outcome to `owner`. */
 type SendWrite<Result> = (
-  operation: () => SessionOperation,
+  getSessionOperation: () => SessionOperation,
   limits: RequestLimits,
   owner: CallOwner<Result>,
 ) => void;

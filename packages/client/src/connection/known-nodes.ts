@@ -44,8 +44,8 @@ export class KnownNodes {
   readonly #nodeIds: Map<string, NodeId> = new Map();
   readonly #lineageGuard: LineageGuard;
   /**
-   * The connections on which `#probeIfUnproven` has already requested a status. Each connection is
-   * identified by its `Hello` message.
+   * The connections on which `#requestStatusIfUnproven` has already requested a status. Each
+   * connection is identified by its `Hello` message.
    */
   readonly #statusRequested: WeakSet<Hello> = new WeakSet();
   #voters: readonly MemberStatus[] = [];
@@ -192,12 +192,12 @@ export class KnownNodes {
       this.#voters = status.members.filter(({ voter }) => voter);
     }
     this.#lineageGuard.recheckUnproven();
-    for (const link of this.#linkList) this.#probeIfUnproven(link);
+    for (const link of this.#linkList) this.#requestStatusIfUnproven(link);
     const hasLeader = status.role === "leader" || status.leaderId !== null;
     if (hasLeader) this.#learnTerm(this.link(endpoint), status.currentTerm);
     const isLeader = status.role === "leader" && status.currentTerm >= this.#leaderTerm;
     if (isLeader) this.#setLeader(endpoint, null);
-    else if (!this.#stillForwards(endpoint, status)) this.forgetLeader(endpoint);
+    else if (!this.#shouldKeepForwarding(endpoint, status)) this.forgetLeader(endpoint);
   }
 
   /**
@@ -216,7 +216,7 @@ export class KnownNodes {
    * Whether the client should keep sending requests through the follower at `endpoint`. If so, also
    * starts connecting to the leader, so that the client can switch back to a direct connection.
    */
-  #stillForwards(endpoint: string, status: NodeStatus): boolean {
+  #shouldKeepForwarding(endpoint: string, status: NodeStatus): boolean {
     if (this.#leaderEndpoint !== endpoint || this.#forwardedLeaderId !== status.leaderId) {
       return false;
     }
@@ -311,7 +311,7 @@ export class KnownNodes {
       this.isSlowMode = link.nodeHello.isSlow === true;
       if (this.isSlowMode) this.#options.platform.onSlow?.();
     }
-    this.#probeIfUnproven(link);
+    this.#requestStatusIfUnproven(link);
     // This node belongs to another cluster, and `sameClusterCheck` needs the node's status to warn
     // the user. Request the status here, because the search for a leader, which usually requests
     // it, may already have ended.
@@ -331,7 +331,7 @@ export class KnownNodes {
    * cluster is deleted and created again, the only sign is that a node reconnects with a different
    * data directory. The client sees that sign only for nodes that it had already accepted.
    */
-  #probeIfUnproven(link: NodeLink): void {
+  #requestStatusIfUnproven(link: NodeLink): void {
     const { nodeHello: hello, mismatch } = link;
     if (mismatch?.kind !== "unproven" || hello === null || this.#statusRequested.has(hello)) return;
     if (hello.origin !== undefined || !hello.capabilities.includes(HISTORY_CAPABILITY)) return;

@@ -124,10 +124,10 @@ export class LineageGuard {
     this.#switchIfRestoredOrRecovered(link);
     if (link.mismatch?.refusal.code === "otherHistory") this.#acceptOrRepinByStatus(link, status);
     if (status.leaderId !== null && link.nodeHello !== null && this.#mayHaveStaleHello(link)) {
-      const { mismatch: unproven } = link;
+      const { mismatch: mismatchBeforeReconnect } = link;
       this.#reconnectedBootIds.add(link.nodeHello.bootId);
       link.reconnect();
-      return unproven;
+      return mismatchBeforeReconnect;
     }
     if (link.mismatch !== null && status.leaderId !== null) {
       this.#switchIfVotersReplaced(link, status);

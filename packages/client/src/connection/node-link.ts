@@ -535,7 +535,7 @@ export class NodeLink {
     const isRepeated = this.#typesThatCausedRenewal.has(type);
     this.#typesThatCausedRenewal.add(type);
     this.#isRenewingCredentials ||=
-      lastDial !== null && this.#options.dialer.mayReconnectHelp(lastDial, isRepeated);
+      lastDial !== null && this.#options.dialer.isWorthReconnecting(lastDial, isRepeated);
     return this.#isRenewingCredentials;
   }
 

@@ -34,11 +34,11 @@ const FAST_PHASE_MS = 1000;
 const FAST_PAUSE_MS = 10;
 const SLOW_PAUSE_MS = 100;
 /**
- * For this long after a search starts, nodes are polled even faster, every `BURST_PAUSE_MS`. If the
+ * For this long after a search starts, nodes are polled even faster, every `FASTEST_PAUSE_MS`. If the
  * leader's process crashed, the election takes only tens of ms.
  */
-const BURST_PHASE_MS = 60;
-const BURST_PAUSE_MS = 3;
+const FASTEST_PHASE_MS = 60;
+const FASTEST_PAUSE_MS = 3;
 
 /**
  * How long a search tries to reach the leader directly, before it sends requests through a follower
@@ -88,7 +88,7 @@ export interface Waiter {
 type PollOptions = Pick<StatusRequest, "leadWaitMs">;
 
 /** The polling state of one endpoint. */
-interface Probe {
+interface PollState {
   request: LinkRequest | null;
   pollTimer: StackTimer | null;
   /** How many polls in a row failed because one side rejected the other's credentials. */
@@ -104,7 +104,7 @@ export class NodeSearch {
   readonly #nodes: KnownNodes;
   readonly #platform: ClientPlatform;
   readonly #waiters: Set<Waiter> = new Set();
-  readonly #probes: Map<string, Probe> = new Map();
+  readonly #pollStates: Map<string, PollState> = new Map();
   readonly #attemptLog: AttemptLog = new AttemptLog();
   /**
    * No node is used until the client has verified that all its endpoints belong to one cluster.
@@ -141,7 +141,7 @@ export class NodeSearch {
   allAttempts(): Attempt[] {
     const combinedLog = new AttemptLog();
     combinedLog.merge(this.completedAttempts());
-    for (const [endpoint, probe] of this.#probes) {
+    for (const [endpoint, probe] of this.#pollStates) {
       if (probe.request === null || combinedLog.has(endpoint)) continue;
       const error = this.#nodes.link(endpoint).createTimeoutError("no answer yet");
       combinedLog.add(endpoint, this.#nodes.nodeIdAt(endpoint), error);
@@ -152,23 +152,23 @@ export class NodeSearch {
   #start(): void {
     this.#startedAt = this.#platform.stack.nowMs();
     this.#attemptLog.clear();
-    this.#probeNewEndpoints();
+    this.#pollNewEndpoints();
   }
 
   #stop(): void {
-    for (const probe of this.#probes.values()) {
+    for (const probe of this.#pollStates.values()) {
       probe.request?.abandon();
       probe.pollTimer?.cancel();
     }
-    this.#probes.clear();
+    this.#pollStates.clear();
     this.#deferredStatuses.clear();
   }
 
-  #probeNewEndpoints(): void {
+  #pollNewEndpoints(): void {
     for (const endpoint of this.#nodes.endpoints) {
-      if (this.#probes.has(endpoint)) continue;
-      const probe: Probe = { request: null, pollTimer: null, consecutiveDenials: 0 };
-      this.#probes.set(endpoint, probe);
+      if (this.#pollStates.has(endpoint)) continue;
+      const probe: PollState = { request: null, pollTimer: null, consecutiveDenials: 0 };
+      this.#pollStates.set(endpoint, probe);
       this.#poll(endpoint, probe);
     }
   }
@@ -177,7 +177,7 @@ export class NodeSearch {
    * Asks one node for its status. The first request is not a long poll, because even a follower's
    * immediate reply is useful: it may name the leader, and some waiters need no leader.
    */
-  #poll(endpoint: string, probe: Probe, pollOptions: PollOptions = {}): void {
+  #poll(endpoint: string, probe: PollState, pollOptions: PollOptions = {}): void {
     const { stack } = this.#platform;
     const sentMs = stack.nowMs();
     probe.pollTimer = null;
@@ -198,23 +198,24 @@ export class NodeSearch {
             this.#logFailure(endpoint, new AnswerError(reply));
           }
           const isFirst = pollOptions.leadWaitMs === undefined;
-          const pauseMs = isFirst ? 0 : this.#pauseMs(BURST_PAUSE_MS) - (stack.nowMs() - sentMs);
+          const pauseMs = isFirst ? 0 : this.#pauseMs(FASTEST_PAUSE_MS) - (stack.nowMs() - sentMs);
           this.#schedulePoll(endpoint, probe, pauseMs, { leadWaitMs: LONG_POLL_MS });
         },
         onFailure: (error) => this.#onPollFailure(endpoint, probe, error),
       });
   }
 
-  #onPollFailure(endpoint: string, probe: Probe, error: ConnectionError | AnswerError): void {
+  #onPollFailure(endpoint: string, probe: PollState, error: ConnectionError | AnswerError): void {
     this.#logFailure(endpoint, error);
     const isTlsFailure = error instanceof ConnectionError && error.tlsFailure !== null;
     probe.consecutiveDenials = denialCode(error) === null ? 0 : probe.consecutiveDenials + 1;
-    const mayReachOtherNode =
+    const retryMayReachOtherNode =
       isTlsFailure &&
-      this.#probes.size === 1 &&
+      this.#pollStates.size === 1 &&
       probe.consecutiveDenials < TLS_REJECTION_MAX_ATTEMPTS;
     const isRetryCostly =
-      !mayReachOtherNode && (probe.consecutiveDenials > 0 || error.cause instanceof AnswerError);
+      !retryMayReachOtherNode &&
+      (probe.consecutiveDenials > 0 || error.cause instanceof AnswerError);
     // Poll a failed node less often: it will not become leader soon, and each poll needs a new
     // connection.
     this.#schedulePoll(
@@ -224,7 +225,7 @@ export class NodeSearch {
       {},
     );
     const denialError =
-      !mayReachOtherNode && this.#isDenied() ? deniedError(this.completedAttempts()) : null;
+      !retryMayReachOtherNode && this.#isDenied() ? deniedError(this.completedAttempts()) : null;
     this.#deferredStatuses.delete(endpoint);
     if (denialError === null) this.#verifyClusterAndHandleDeferred();
     else this.#failWaiters(denialError);
@@ -259,11 +260,13 @@ export class NodeSearch {
   #isDenied(): boolean {
     const { endpoints } = this.#nodes;
     const denials = (endpoint: string): number =>
-      this.#probes.get(endpoint)?.consecutiveDenials ?? 0;
+      this.#pollStates.get(endpoint)?.consecutiveDenials ?? 0;
     const nonDenying = endpoints.filter((endpoint) => denials(endpoint) === 0);
-    const mayServe = (endpoint: string): boolean =>
+    const isConnectedOrAwaitingResult = (endpoint: string): boolean =>
       this.#nodes.link(endpoint).isConnected || !this.#attemptLog.has(endpoint);
-    if (nonDenying.length === endpoints.length || nonDenying.some(mayServe)) return false;
+    if (nonDenying.length === endpoints.length || nonDenying.some(isConnectedOrAwaitingResult)) {
+      return false;
+    }
     const downEndpoints = nonDenying.filter((endpoint) => this.#nodes.mayBeReachable(endpoint));
     const denyingCount = endpoints.length - nonDenying.length;
     return denyingCount > downEndpoints.length || this.#nodes.isMajority(denyingCount);
@@ -275,9 +278,14 @@ export class NodeSearch {
     return Math.max(minMs, phasePauseMs(stack.nowMs() - this.#startedAt)) * (1 + random());
   }
 
-  #schedulePoll(endpoint: string, probe: Probe, pauseMs: number, pollOptions: PollOptions): void {
+  #schedulePoll(
+    endpoint: string,
+    probe: PollState,
+    pauseMs: number,
+    pollOptions: PollOptions,
+  ): void {
     probe.request = null;
-    if (this.#probes.get(endpoint) !== probe) return;
+    if (this.#pollStates.get(endpoint) !== probe) return;
     const send = (): void => this.#poll(endpoint, probe, pollOptions);
     if (pauseMs > 0) probe.pollTimer = this.#platform.stack.after(pauseMs, send);
     else send();
@@ -302,7 +310,7 @@ export class NodeSearch {
     if (this.#nodes.sameClusterCheck.isPending) {
       this.#deferredStatuses.set(endpoint, status);
       if (status.role !== "leader") this.#logFailure(endpoint, notLeaderError(status));
-      this.#probeNewEndpoints();
+      this.#pollNewEndpoints();
     } else this.#serveWaiters(endpoint, status);
   }
 
@@ -322,7 +330,7 @@ export class NodeSearch {
       waiter.onFound(endpoint);
     }
     if (this.#waiters.size === 0) this.#stop();
-    else this.#probeNewEndpoints();
+    else this.#pollNewEndpoints();
   }
 
   /**
@@ -380,7 +388,7 @@ export class NodeSearch {
 }
 
 function phasePauseMs(searchedMs: number): number {
-  if (searchedMs < BURST_PHASE_MS) return BURST_PAUSE_MS;
+  if (searchedMs < FASTEST_PHASE_MS) return FASTEST_PAUSE_MS;
   return searchedMs < FAST_PHASE_MS ? FAST_PAUSE_MS : SLOW_PAUSE_MS;
 }
 
@@ -397,11 +405,11 @@ function meetsNeed(need: NodeRequirement, { leaderId, nodeId }: NodeStatus): boo
 }
 
 /** Explains why a node cannot serve a request that needs the leader. */
-function notLeaderError(status: NodeStatus, isBehind = false): AnswerError {
+function notLeaderError(status: NodeStatus, isBehindClientRevision = false): AnswerError {
   const { leaderId, members, role, nodeId, currentTerm, waiting } = status;
   const leaderAddress = members.find(({ id }) => id === leaderId)?.address ?? null;
   const knowsOtherLeader = leaderId !== null && leaderId !== nodeId;
-  const leaderMessage = isBehind
+  const leaderMessage = isBehindClientRevision
     ? `leads term ${currentTerm}, but has not reached the revision that this client has seen`
     : `is a stale leader of term ${currentTerm}`;
   const message =

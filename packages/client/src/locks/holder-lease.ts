@@ -180,7 +180,7 @@ export class HolderLease {
   }
 
   /** Like {@link revoke}, but retries through an outage, and never rejects. */
-  async abandon(): Promise<void> {
+  async revokeWithRetries(): Promise<void> {
     // A lease that has timed out is already being revoked.
     if (this.hasTimedOut) return;
     await this.revoke().catch(() => this.#revokeOnceReachable());

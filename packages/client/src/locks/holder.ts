@@ -149,11 +149,11 @@ export async function tryAcquire(
     },
   );
   // The lock was not acquired, so revoke the lease to remove the key. If that fails or times out,
-  // still return null, and let `abandon` finish the revocation in the background.
+  // still return null, and let the revocation finish in the background.
   if (outcome.holder === null) {
     await outcome.lease
       .revoke(toRequestOptions(remainingLimits()))
-      .catch(() => void outcome.lease.abandon());
+      .catch(() => void outcome.lease.revokeWithRetries());
   }
   return outcome.holder;
 }
@@ -189,7 +189,7 @@ async function contend<Result>(
       );
     } catch (error) {
       const canRetry = isOutageError(error, lease) && limits.signal?.aborted !== true;
-      const revoked = lease?.abandon();
+      const revoked = lease?.revokeWithRetries();
       if (revoked !== undefined) options.onAbandoned?.(revoked);
       if (!canRetry) throw explainDenied(error, options);
       if (stack.nowMs() >= endMs) throw acquireTimeoutError(options, error);

@@ -24,12 +24,12 @@ import { untilWithdrawn } from "./withdrawal.ts";
  * A client starts to watch the whole queue shortly before its waiter's turn, so that the watch is
  * ready in time. This is the margin, in queue positions.
  */
-const START_FULL_WATCH_PLACES = 4;
+const START_FULL_WATCH_DISTANCE = 4;
 /**
  * A client switches back to watching single keys if its oldest waiter is about this many positions
  * from its turn.
  */
-const STOP_FULL_WATCH_PLACES = 32;
+const STOP_FULL_WATCH_DISTANCE = 32;
 /**
  * A waiter that watches single keys needs one watch per permit of the semaphore. If a semaphore has
  * more permits than this, clients always watch the whole queue instead.
@@ -193,7 +193,7 @@ class QueueWatcher {
       this.#deps.watches.watch(keys, { startRevision: queue.revision + 1, signal }, "leader");
     if (
       !this.#hasHeavyUnrelatedTraffic &&
-      !this.#isFarBack(queue, token, START_FULL_WATCH_PLACES)
+      !this.#isFarBack(queue, token, START_FULL_WATCH_DISTANCE)
     ) {
       await this.#followWholeQueue(queue, watch(this.#contenders.range));
       return;
@@ -201,7 +201,7 @@ class QueueWatcher {
     // At most `limit` contenders hold the lock at a time. So it is enough to watch any `limit`
     // contenders ahead of this waiter: its turn cannot come until one of them leaves.
     const ahead = queue.aheadOf(token);
-    const end = ahead.length - (this.#hasHeavyUnrelatedTraffic ? 0 : START_FULL_WATCH_PLACES);
+    const end = ahead.length - (this.#hasHeavyUnrelatedTraffic ? 0 : START_FULL_WATCH_DISTANCE);
     const watched = ahead.slice(Math.max(0, end - this.#admission.limit), end);
     this.#singleKeyWaiterToken = token;
     for (const waiter of this.#waiters) {
@@ -237,7 +237,7 @@ class QueueWatcher {
       const queue = this.#watchedQueue;
       if (queue === null) return;
       this.#resolveWaiters(queue);
-      if (this.#isFarBack(queue, this.#lowestWaiterToken(), STOP_FULL_WATCH_PLACES)) {
+      if (this.#isFarBack(queue, this.#lowestWaiterToken(), STOP_FULL_WATCH_DISTANCE)) {
         this.#watchController?.abort();
       }
     });
@@ -261,9 +261,9 @@ class QueueWatcher {
   }
 
   /** Whether the waiter is far enough back to watch single keys. */
-  #isFarBack(queue: WaitQueue, token: number, places: number): boolean {
+  #isFarBack(queue: WaitQueue, token: number, distance: number): boolean {
     const { limit } = this.#admission;
-    const minContendersAhead = places + 2 * limit;
+    const minContendersAhead = distance + 2 * limit;
     return (
       limit <= SINGLE_KEY_WATCHES_MAX &&
       queue.aheadOf(token, minContendersAhead).length === minContendersAhead

@@ -2,7 +2,7 @@ import { KEY_MAX_BYTES, type KeyRange, type KeyRecord, withLegalBounds } from "@
 import { prefixArgument } from "../arguments/byte-argument.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
-import { isUnbounded, keysArgument } from "../values/keys.ts";
+import { isUnbounded, parseKeysArgument } from "../values/keys.ts";
 
 /** As the end of a range, a single zero byte means "no upper bound". */
 const UNBOUNDED: Uint8Array = new Uint8Array([0]);
@@ -21,7 +21,7 @@ export class KeyPrefix {
     this.bytes = prefixArgument("prefix", prefix);
     // An empty prefix is more likely an unset variable than a request for the whole store.
     if (this.bytes.byteLength === 0) throw invalidArgument("prefix", prefix, "at least one byte");
-    this.#end = keysArgument({ prefix: this.bytes }).rangeEnd;
+    this.#end = parseKeysArgument({ prefix: this.bytes }).rangeEnd;
   }
 
   /** @throws RequestError `tooLarge`. */

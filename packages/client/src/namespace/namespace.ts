@@ -1,4 +1,4 @@
-import { keysArgument, rangeToKeys } from "../values/keys.ts";
+import { parseKeysArgument, rangeToKeys } from "../values/keys.ts";
 import { MappedWatch } from "../store/mapped-watch.ts";
 import { Reads } from "../store/reads.ts";
 import { type StoredRecord, storedRecord } from "../values/stored-record.ts";
@@ -38,7 +38,7 @@ export function namespaceDependencies(
     watches: {
       watch: (keys, options, ...rest) => {
         const watch = parent.watches.watch(
-          rangeToKeys(prefix.addToRange(keysArgument(keys, options))),
+          rangeToKeys(prefix.addToRange(parseKeysArgument(keys, options))),
           options,
           ...rest,
         );
@@ -143,8 +143,8 @@ class PrefixedCalls implements ClientCalls {
     this.#parentCalls.addResource(resource);
   }
 
-  remove(resource: ClientResource): void {
-    this.#parentCalls.remove(resource);
+  removeResource(resource: ClientResource): void {
+    this.#parentCalls.removeResource(resource);
   }
 
   /**

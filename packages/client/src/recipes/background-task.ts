@@ -32,7 +32,7 @@ export interface BackgroundTaskOptions<State> {
 }
 
 /** A condition that a caller waits for with {@link BackgroundTask.wait}. */
-export interface Wait {
+export interface WaitOptions {
   /**
    * Evaluated at each {@link BackgroundTask.recheckWaits}. If it throws, the wait rejects with that
    * error.
@@ -144,7 +144,7 @@ export class BackgroundTask<State extends string> implements ClientResource {
    * Resolves when `isDone` returns true. Rejects with `timeout`, `canceled`, or the error that
    * ended the task.
    */
-  wait({ isDone, limits, goal, outcome }: Wait): Promise<void> {
+  wait({ isDone, limits, goal, outcome }: WaitOptions): Promise<void> {
     const { timeoutMs, signal } = limits;
     return new Promise((resolve, reject) => {
       const finish = (error: unknown): void => {
@@ -188,7 +188,7 @@ export class BackgroundTask<State extends string> implements ClientResource {
     if (this.#state === "closed") return;
     this.#setStateAndNotify("closed", error);
     if (error === null) this.#flushNotifications();
-    this.#calls.remove(this);
+    this.#calls.removeResource(this);
     removeAbortListener(this.#options.signal, this.#onAbort);
     this.#controller.abort();
     this.recheckWaits();

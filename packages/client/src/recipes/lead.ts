@@ -124,7 +124,7 @@ class Candidate implements ClientResource {
     if (signal?.aborted === true) cancel();
     this.ended = this.#run().finally(() => {
       removeAbortListener(signal, cancel);
-      deps.calls.remove(this);
+      deps.calls.removeResource(this);
     });
   }
 
@@ -200,7 +200,7 @@ class Candidate implements ClientResource {
       removeAbortListener(signal, reportLostLeadership);
       // Resign by giving up the lease. That aborts the signal passed to `work`, which stops any
       // tasks that `work` has left running.
-      await lease.awaitDisposal(lease.abandon());
+      await lease.awaitDisposal(lease.revokeWithRetries());
       for (const source of abortSources) removeAbortListener(source, abort);
     }
   }
@@ -220,8 +220,10 @@ class Candidate implements ClientResource {
   }
 }
 
-function stoppedError(code: "canceled" | "closed", by: string): RequestError {
-  return new RequestError(code, "notApplied", { message: `the candidate was stopped by ${by}` });
+function stoppedError(code: "canceled" | "closed", stoppedBy: string): RequestError {
+  return new RequestError(code, "notApplied", {
+    message: `the candidate was stopped by ${stoppedBy}`,
+  });
 }
 
 /** Whether `error` only reports that `signal` has aborted. */

@@ -20,7 +20,7 @@ import {
   type ClockReading,
   readClock,
 } from "../store/confirmations.ts";
-import { type Keys, keysArgument, rangeToKeys, toLatin1 } from "../values/keys.ts";
+import { type Keys, parseKeysArgument, rangeToKeys, toLatin1 } from "../values/keys.ts";
 import type { ClientDependencies } from "../locks/holder.ts";
 import { type Decoder, jsonDecoder, type Validator, toValidateFunction } from "./decoder.ts";
 import { UnreadChanges, MirrorTable, type Row } from "./mirror-table.ts";
@@ -67,7 +67,7 @@ export async function mirror<Value>(
   keys: Keys,
   options: OrDefault<MirrorOptions<Value>>,
 ): Promise<Mirror<Value>> {
-  const selected = rangeToKeys(keysArgument(keys, options));
+  const selected = rangeToKeys(parseKeysArgument(keys, options));
   return await new LiveMirror<Value>(deps, selected, options, (record) => record).start();
 }
 
@@ -103,7 +103,7 @@ export class LiveMirror<Value> implements Mirror<Value> {
     options: OrDefault<MirrorOptions<Value>>,
     defaultDecoder: Decoder<unknown>,
   ) {
-    const range = keysArgument(keys);
+    const range = parseKeysArgument(keys);
     const passedOptions = new PassedOptions(options, MIRROR_OPTIONS, MIRROR_RULES);
     this.#limits = deps.calls.limitsOf(passedOptions);
     const [startKey, end] = [toLatin1(range.key), toLatin1(range.rangeEnd)];
@@ -441,9 +441,9 @@ class MirrorChanges<Value> implements MirrorChangeStream<Value> {
         return { done: false, value };
       }
     } catch (error) {
-      const hasReturned = this.#hasEnded;
+      const wasAlreadyEnded = this.#hasEnded;
       await this.return();
-      if (!hasReturned) throw error;
+      if (!wasAlreadyEnded) throw error;
     }
     return this.return();
   }

@@ -34,7 +34,7 @@ const OVERTAKE_AFTER_MS = 100;
  * A call moves to the back of the queue once this many of its retries have ended in a conflict.
  * From then on, {@link OVERTAKE_AFTER_MS} is no longer raised for its retries.
  */
-const CONFLICTS_BEFORE_DEMOTION = 3;
+const CONFLICTS_BEFORE_REQUEUE = 3;
 /**
  * A call is starving after this many consecutive conflicts. A retry normally restarts the default
  * timeout, but a starving call's retry does not, so that the call eventually fails. The limit is
@@ -136,7 +136,7 @@ export class RetriedCall {
   async runCallback<Result>(work: () => Result | Promise<Result>): Promise<Result> {
     const startMs = this.#nowMs();
     const extraMs =
-      this.#conflictedRetries < CONFLICTS_BEFORE_DEMOTION ? 2 * this.#lastCallbackDurationMs : 0;
+      this.#conflictedRetries < CONFLICTS_BEFORE_REQUEUE ? 2 * this.#lastCallbackDurationMs : 0;
     const overtakeAfterMs = Math.min(OVERTAKE_AFTER_MS + extraMs, this.#calls.timeoutMs / 2);
     const timer = this.#turn?.releaseAfter(overtakeAfterMs);
     try {
@@ -198,11 +198,13 @@ export class RetriedCall {
   async #takeTurn({ queue, ticket }: QueuePosition, isUpdate: boolean): Promise<void> {
     // An update may start from the previous update's uncommitted value, except in its last attempt,
     // which must not depend on another call's commit.
-    const mayJoinChain = isUpdate && this.attemptNumber < this.#maxAttempts;
+    const mayUseUncommittedValue = isUpdate && this.attemptNumber < this.#maxAttempts;
     const turn = await this.#scope.race(
       () =>
         new Promise<Turn>((resolve) =>
-          queue.wait(ticket, mayJoinChain, (grantedTurn) => resolve((this.#turn = grantedTurn))),
+          queue.wait(ticket, mayUseUncommittedValue, (grantedTurn) =>
+            resolve((this.#turn = grantedTurn)),
+          ),
         ),
     );
     const pauseMs = this.attemptNumber > 1 ? turn.backoffMs : 0;
@@ -233,7 +235,7 @@ export class RetriedCall {
     // conflicting.
     if (
       isConflictedRetry &&
-      (isCallbackSlow || this.#conflictedRetries >= CONFLICTS_BEFORE_DEMOTION) &&
+      (isCallbackSlow || this.#conflictedRetries >= CONFLICTS_BEFORE_REQUEUE) &&
       position.queue.size > 1
     ) {
       position.ticket = position.queue.rejoin();
@@ -244,7 +246,7 @@ export class RetriedCall {
   #isStarving({ conflictsSinceCommit, size }: KeyQueue): boolean {
     return (
       this.#conflictedRetries > STARVING_AFTER_CONFLICTS ||
-      conflictsSinceCommit > STARVING_AFTER_CONFLICTS + CONFLICTS_BEFORE_DEMOTION * size ||
+      conflictsSinceCommit > STARVING_AFTER_CONFLICTS + CONFLICTS_BEFORE_REQUEUE * size ||
       // Also treat a call as starving once its callback runs add up to a whole timeout. Such a slow
       // callback is likely to conflict every time, so the call should fail early.
       (this.#conflictedRetries + 1) * this.#lastCallbackDurationMs >=
@@ -261,8 +263,8 @@ export class RetriedCall {
     if (!this.#wouldEndNearDeadline(0)) {
       // The call failed well before its deadline, so the queue is not stuck. Restart the timeouts
       // of the calls behind it, unless it was aborted or gave up because of conflicts.
-      const hasStarved = error instanceof RequestError && error.code === "conflict";
-      if (this.#turn !== null && !this.signal.aborted && !hasStarved) {
+      const gaveUpOnConflicts = error instanceof RequestError && error.code === "conflict";
+      if (this.#turn !== null && !this.signal.aborted && !gaveUpOnConflicts) {
         this.#position?.queue.recordProgress(this.#position.ticket);
       }
       return error;

@@ -10,7 +10,7 @@ import { PassedOptions } from "../arguments/options-argument.ts";
 import type { ClientDependencies } from "../locks/holder.ts";
 import { type Conflict, RetriedCall, TRANSACT_OPTIONS } from "./retried-call.ts";
 import { type ByteSource, keyArgument, valueArgument } from "../arguments/byte-argument.ts";
-import { isUnbounded, type Keys, keysArgument } from "../values/keys.ts";
+import { isUnbounded, type Keys, parseKeysArgument } from "../values/keys.ts";
 import { storedRecord, type StoredRecord } from "../values/stored-record.ts";
 import type { PutOptions } from "../store/write-options.ts";
 import { ENTRY_DATA_MAX_BYTES, type KeyRange, type LeaseId, LIMITS } from "@quorate/wire";
@@ -38,7 +38,7 @@ const PUT_OPTION_RULES = [...COMMON_PUT_RULES, ...UNCONDITIONAL_WRITE_RULES];
  * conflicted. The probes repeat the key of every condition, which makes the request bigger. A
  * commit above this size is sent without them.
  */
-const PROBED_COMMIT_MAX_BYTES: number = ENTRY_DATA_MAX_BYTES / 4;
+const CONFLICT_PROBES_MAX_COMMIT_BYTES: number = ENTRY_DATA_MAX_BYTES / 4;
 
 export interface TransactOptions {
   /**
@@ -182,7 +182,7 @@ class TxAttempt implements Tx {
   ): Promise<{ readonly kvs: readonly StoredRecord[] }> {
     this.#requireOpen();
     const limit = limitOption(options);
-    const range = keysArgument(keys, options);
+    const range = parseKeysArgument(keys, options);
     // Copy the buffered writes before awaiting: a write that follows this call must not show in its
     // result.
     const bufferedWrites = new Map([...this.#writes].filter(([, { key }]) => contains(range, key)));
@@ -277,7 +277,8 @@ class TxAttempt implements Tx {
       (sum, { key, rangeEnd }) => sum + key.length + rangeEnd.length,
       sizeOf([...this.#writes.values()]),
     );
-    const failure = sizeBytes <= PROBED_COMMIT_MAX_BYTES ? this.reads.conflictProbes() : [];
+    const failure =
+      sizeBytes <= CONFLICT_PROBES_MAX_COMMIT_BYTES ? this.reads.conflictProbes() : [];
     return { compare, success, failure };
   }
 

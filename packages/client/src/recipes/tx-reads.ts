@@ -70,9 +70,9 @@ export class TxReads {
       // If the read reached its limit, depend only on the range up to the last returned key. Later
       // keys cannot change the result.
       const lastRecordAtLimit = limit > 0 && kvs.length === limit ? kvs.at(-1) : undefined;
-      const endsAtStart =
+      const isLimitReachedAtStartKey =
         lastRecordAtLimit !== undefined && Buffer.compare(lastRecordAtLimit.key, range.key) === 0;
-      const isOneKey = range.rangeEnd.byteLength === 0 || endsAtStart;
+      const isOneKey = range.rangeEnd.byteLength === 0 || isLimitReachedAtStartKey;
       // The range condition detects any later put in the range. Deletions are detected by the
       // per-key conditions below.
       if (!isOneKey || kvs.length === 0) {
@@ -122,10 +122,10 @@ export class TxReads {
    */
   buildConflict(replies: readonly { kvs: readonly StoredRecord[]; count: number }[]): Conflict {
     const dependencies = [...this.#dependencies.values()];
-    const changed = dependencies.flatMap(({ range, isExistingSingleKey }, at) => {
-      const key = replies[at]?.kvs[0]?.key;
+    const changed = dependencies.flatMap(({ range, isExistingSingleKey }, index) => {
+      const key = replies[index]?.kvs[0]?.key;
       if (key !== undefined) return [{ key, rangeEnd: NO_RANGE_END }];
-      return isExistingSingleKey && replies[at]?.count === 0 ? [range] : [];
+      return isExistingSingleKey && replies[index]?.count === 0 ? [range] : [];
     });
     const ranges = changed.length > 0 ? changed : dependencies.map(({ range }) => range);
     const names = new Set(

@@ -56,10 +56,10 @@ async function runOnce<Result>(
   if (baseState !== turn?.baseState) call.recordReply();
   // The record may come from the previous update. If that update used another namespace (key
   // prefix), the record's key is relative to that prefix. So replace it with this call's `key`.
-  const found = baseState.found === null ? null : storedRecord({ ...baseState.found, key });
+  const currentRecord = baseState.found === null ? null : storedRecord({ ...baseState.found, key });
   let changeResult: Awaited<ReturnType<ComputeNewValue<Result>>>;
   try {
-    changeResult = await call.runCallback(() => change(found));
+    changeResult = await call.runCallback(() => change(currentRecord));
   } catch (error) {
     // An InvalidValueError names the value's revision, which an uncommitted value lacks. Retry, so
     // that the key is read from the store.

@@ -16,7 +16,7 @@ import type { RequestOptions } from "../connection/client-options.ts";
 import type { ClientDependencies } from "../locks/holder.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { CallScope, toRequestOptions } from "../store/call-scope.ts";
-import { type Keys, keysArgument, rangeToKeys, toLatin1 } from "../values/keys.ts";
+import { type Keys, parseKeysArgument, rangeToKeys, toLatin1 } from "../values/keys.ts";
 import { type PlannedStep, PlanStore } from "./plan-store.ts";
 import type {
   RevertAction,
@@ -34,9 +34,9 @@ import { storedKey } from "../namespace/namespace.ts";
 import type { RecordStream } from "../store/range-reader.ts";
 
 const OPTION_NAMES = [...CANCELLATION_OPTION_NAMES, "toRevision", "to", "confirm", "onProgress"];
-const END_OF_TIME = new Date(8.64e15);
+const MAX_DATE = new Date(8.64e15);
 
-/** The most failed keys that the result lists. Further failures are only counted. */
+/** The maximum number of failed keys that the result lists. Further failures are only counted. */
 const LISTED_FAILURES_MAX = 1000;
 
 /**
@@ -58,10 +58,10 @@ export async function revert(
   options: RevertOptions,
 ): Promise<RevertResult> {
   const passedOptions = new PassedOptions(options, OPTION_NAMES);
-  // `keysArgument` rejects an option named `to`, assuming that it was meant as the end of the key
-  // range. Here `to` is the time to revert to, so hide it from that check.
-  const keys = rangeToKeys(keysArgument(selection, { ...options, to: undefined }));
-  const target = targetArgument(passedOptions);
+  // `parseKeysArgument` rejects an option named `to`, assuming that it was meant as the end of the
+  // key range. Here `to` is the time to revert to, so hide it from that check.
+  const keys = rangeToKeys(parseKeysArgument(selection, { ...options, to: undefined }));
+  const target = parseRevertTarget(passedOptions);
   const confirm = passedOptions.get("confirm") ?? ((): boolean => true);
   if (typeof confirm !== "function") throw invalidArgument("confirm", confirm, "a function");
   const onProgress = listenerOption(passedOptions, "onProgress");
@@ -114,7 +114,7 @@ export async function revert(
  * Reads the revision or time to revert to. Revision 0 is refused, because it is ambiguous: in a
  * read it means the current revision, but reverting to it would delete every key.
  */
-function targetArgument(passedOptions: PassedOptions): number | Date {
+function parseRevertTarget(passedOptions: PassedOptions): number | Date {
   const [revision, time] = [passedOptions.integer("toRevision", 1), passedOptions.get("to")];
   if (revision !== null && time === null) return revision;
   if (revision !== null || time === null) {
@@ -133,9 +133,7 @@ async function findRevisionAt(
   // Reject a time in the future. The cluster's clock may be ahead of this machine's, so a time
   // counts as future only if it is after both the local time and the cluster's latest write.
   const latestRevision =
-    time.getTime() > Date.now()
-      ? await dependencies.reads.revisionAt(END_OF_TIME, limits)
-      : Infinity;
+    time.getTime() > Date.now() ? await dependencies.reads.revisionAt(MAX_DATE, limits) : Infinity;
   const revision = await dependencies.reads.revisionAt(time, limits);
   if (revision >= latestRevision) {
     const message = `${time.toISOString()} is in the future, so nothing would be undone: check its time zone`;
@@ -206,8 +204,8 @@ class BatchWriter {
       this.#limits,
     );
     this.revision = revision;
-    for (const [at, { action, key }] of batch.entries()) {
-      if (responses[at]?.succeeded === true) this.counts[action] += 1;
+    for (const [stepIndex, { action, key }] of batch.entries()) {
+      if (responses[stepIndex]?.succeeded === true) this.counts[action] += 1;
       else this.#recordFailedKey(key, "conflict");
     }
   }

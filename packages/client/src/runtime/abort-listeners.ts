@@ -27,7 +27,9 @@ export function addAbortListener(signal: AbortSignal | null, listener: () => voi
   const listeners = new Set<() => void>().add(listener);
   const sharedListener = (): void => {
     // A listener may add or remove others.
-    for (const each of Array.from(listeners)) if (listeners.has(each)) each();
+    for (const subscribedListener of Array.from(listeners)) {
+      if (listeners.has(subscribedListener)) subscribedListener();
+    }
   };
   subscribersBySignal.set(signal, { listeners, sharedListener });
   signal.addEventListener("abort", sharedListener);
@@ -45,7 +47,7 @@ export function removeAbortListener(signal: AbortSignal | null, listener: () => 
  * Creates a controller whose signal has no listener limit. The signal is handed to the user's
  * program, which may pass it to any number of its own timers and requests.
  */
-export function publicAbortController(): AbortController {
+export function userFacingAbortController(): AbortController {
   const controller = new AbortController();
   controller.abort = bindToCurrentAsyncContext(controller.abort.bind(controller));
   try {
@@ -57,13 +59,13 @@ export function publicAbortController(): AbortController {
 }
 
 /**
- * Like {@link publicAbortController}, but for a signal that aborts at a deadline. After a process
+ * Like {@link userFacingAbortController}, but for a signal that aborts at a deadline. After a process
  * pause or a long computation, the deadline may have passed although its timer has not fired yet.
  * So `abortIfOverdue` is called before each read of the signal's state. It must abort the signal if
  * the deadline has passed.
  */
 export function expiringAbortController(abortIfOverdue: () => void): AbortController {
-  const controller = publicAbortController();
+  const controller = userFacingAbortController();
   const { signal } = controller;
   const prototype = Object.getPrototypeOf(signal) as AbortSignal;
   const readAfterDeadlineCheck = (name: keyof AbortSignal): unknown => {

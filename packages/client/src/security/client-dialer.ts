@@ -43,7 +43,7 @@ export class ClientDialer extends Dialer {
   readonly #stack: NetworkStack;
   readonly #currentCredentials: CurrentCredentials | null;
   readonly #clusterId: string | null;
-  readonly #credentialsByDialing = new WeakMap<Dialing, Credentials>();
+  readonly #credentialsByAttempt = new WeakMap<Dialing, Credentials>();
 
   /**
    * @param clusterId the cluster that a node's certificate must name. If null, the cluster id in
@@ -75,7 +75,7 @@ export class ClientDialer extends Dialer {
         : new Login({ address, user, password, stack, handlers }, (loginHandlers) =>
             tlsDialer.dial({ ...options, handlers: loginHandlers }),
           );
-    this.#credentialsByDialing.set(dialing, credentials);
+    this.#credentialsByAttempt.set(dialing, credentials);
     return dialing;
   }
 
@@ -88,8 +88,8 @@ export class ClientDialer extends Dialer {
    * @param hasRetriedLogin whether a new login was already tried without success. This prevents a
    * reconnect loop.
    */
-  mayReconnectHelp(dialing: Dialing, hasRetriedLogin: boolean): boolean {
-    const usedCredentials = this.#credentialsByDialing.get(dialing);
+  isWorthReconnecting(dialing: Dialing, hasRetriedLogin: boolean): boolean {
+    const usedCredentials = this.#credentialsByAttempt.get(dialing);
     if (usedCredentials === undefined) return false;
     return (
       usedCredentials !== this.#currentCredentials?.() ||
@@ -228,7 +228,7 @@ class Login implements Dialing {
 
   #error(kind: ConnectionError["kind"], message: string): ConnectionError {
     /** A login can time out only after the node has accepted the TCP connection. */
-    const accepted = kind === "timeout";
-    return new ConnectionError(kind, this.#options.address, { message, accepted });
+    const wasTcpAccepted = kind === "timeout";
+    return new ConnectionError(kind, this.#options.address, { message, accepted: wasTcpAccepted });
   }
 }

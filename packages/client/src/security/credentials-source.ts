@@ -114,10 +114,13 @@ export function createCredentialsSource(optionValue: unknown): CredentialsSource
   });
 }
 
-function decodePem({ buffer, byteOffset, byteLength }: ArrayBufferView, source: string): string {
+function decodePem(
+  { buffer, byteOffset, byteLength }: ArrayBufferView,
+  errorLabel: string,
+): string {
   const text = decodeFile(new Uint8Array(buffer, byteOffset, byteLength));
   if (text !== null && isFileContents(text)) return text;
-  throw credentialsError(source, "it is not PEM text");
+  throw credentialsError(errorLabel, "it is not PEM text");
 }
 
 const TLS_FIELDS = ["ca", "cert", "key"];
@@ -173,9 +176,9 @@ export function createTlsSource(optionValue: unknown): CredentialsSource {
 function createPemReader(part: unknown, name: string, paths: string[]): () => string {
   if (typeof part === "string" && !isFileContents(part)) {
     const path = toAbsolutePath(part);
-    const source = `${name}: ${describePath(part)}`;
+    const errorLabel = `${name}: ${describePath(part)}`;
     paths.push(path);
-    return () => decodePem(readSecretFile(path, source), source);
+    return () => decodePem(readSecretFile(path, errorLabel), errorLabel);
   }
   if (typeof part === "string") return () => part;
   if (!ArrayBuffer.isView(part)) {
@@ -211,13 +214,16 @@ export function parseCredentials(
   return credentials;
 }
 
-function parseCredentialsJson(text: string, source: string): unknown {
+function parseCredentialsJson(text: string, errorLabel: string): unknown {
   try {
     return parseShallowJson(text);
   } catch {
     // Discard the parser's message, because it quotes the secret text.
     if (!text.startsWith("{")) return null;
-    throw credentialsError(source, "it is damaged or cut short (not valid JSON); copy it again");
+    throw credentialsError(
+      errorLabel,
+      "it is damaged or cut short (not valid JSON); copy it again",
+    );
   }
 }
 
@@ -246,7 +252,7 @@ function expandTilde(path: string): string {
 }
 
 /** @throws RequestError `invalid`. */
-function readSecretFile(path: string, source: string): Buffer {
+function readSecretFile(path: string, errorLabel: string): Buffer {
   let problem = "it is too large to be credentials";
   try {
     const stats = statSync(path);
@@ -256,7 +262,7 @@ function readSecretFile(path: string, source: string): Buffer {
     const { code = "", name } = error as NodeJS.ErrnoException;
     problem = FILE_PROBLEMS[code] ?? `it cannot be read (${code === "" ? name : code})`;
   }
-  throw credentialsError(source, problem);
+  throw credentialsError(errorLabel, problem);
 }
 
 /**
@@ -266,12 +272,12 @@ function readSecretFile(path: string, source: string): Buffer {
  */
 export function readCredentials(path: string): Credentials {
   if (isFileContents(path)) return parseCredentials(path);
-  const source = describePath(path);
+  const errorLabel = describePath(path);
   if (path.length > PATH_MAX_LENGTH && isFileContents(Buffer.from(path, "base64").toString())) {
     throw credentialsError(
-      source,
+      errorLabel,
       "it is encoded in base64; decode it, or pass the path of the file",
     );
   }
-  return parseCredentials(readSecretFile(expandTilde(path), source), source);
+  return parseCredentials(readSecretFile(expandTilde(path), errorLabel), errorLabel);
 }

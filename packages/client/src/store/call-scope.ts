@@ -1,7 +1,7 @@
 import type { NetworkStack, StackTimer } from "@quorate/wire/net";
 import {
   addAbortListener,
-  publicAbortController,
+  userFacingAbortController,
   removeAbortListener,
 } from "../runtime/abort-listeners.ts";
 import type { ClientCalls, ClientResource } from "../connection/client-calls.ts";
@@ -29,7 +29,7 @@ export class CallScope implements ClientResource {
    */
   readonly remainingLimits: () => RequestLimits;
   readonly #calls: ClientCalls;
-  readonly #abortController: AbortController = publicAbortController();
+  readonly #abortController: AbortController = userFacingAbortController();
   readonly #callerSignal: AbortSignal | null;
   readonly #timer: StackTimer;
   readonly #endAsCanceled: () => void;
@@ -94,7 +94,7 @@ export class CallScope implements ClientResource {
   }
 
   /** Called when the client finds that the cluster was restored or recovered. */
-  historyChanged(error: RequestError): void {
+  onHistoryChanged(error: RequestError): void {
     this.end(error);
   }
 
@@ -108,7 +108,7 @@ export class CallScope implements ClientResource {
   release(): void {
     this.#timer.cancel();
     removeAbortListener(this.#callerSignal, this.#endAsCanceled);
-    this.#calls.remove(this);
+    this.#calls.removeResource(this);
   }
 }
 
@@ -120,8 +120,8 @@ export function trackRemainingLimits(
   stack: NetworkStack,
   limits: RequestLimits,
 ): () => RequestLimits {
-  const beganMs = stack.nowMs();
-  return () => limitsAfter(limits, stack.nowMs() - beganMs);
+  const startMs = stack.nowMs();
+  return () => limitsAfter(limits, stack.nowMs() - startMs);
 }
 
 /** Converts `limits` to the options object that the client's public methods accept. */

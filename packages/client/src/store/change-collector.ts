@@ -30,9 +30,9 @@ export class ChangeCollector {
    * bytes only when the application reads its `value` property. This tracker notes the first such
    * read. Later records then copy at once, since the application will probably read them too.
    */
-  readonly #valueAccess: ValueReadTracker = { hasReadValue: false };
-  readonly #toSharedRecord = (record: KeyRecord): StoredRecord =>
-    lazilyCopiedRecord(record, this.#valueAccess);
+  readonly #valueReadTracker: ValueReadTracker = { hasReadValue: false };
+  readonly #toLazilyCopiedRecord = (record: KeyRecord): StoredRecord =>
+    lazilyCopiedRecord(record, this.#valueReadTracker);
   #events: KeyEvent[] = [];
   #bytes = 0;
 
@@ -58,7 +58,7 @@ export class ChangeCollector {
   add(message: WatchEvents): void {
     const { revision, isPart, events, alsoFor } = message;
     if (alsoFor === undefined) for (const event of events) this.#add(event, storedRecord);
-    else for (const event of getSharedEvents(message)) this.#add(event, this.#toSharedRecord);
+    else for (const event of getSharedEvents(message)) this.#add(event, this.#toLazilyCopiedRecord);
     if (isPart) return;
     this.#deliverBuffered();
     if (revision < this.nextRevision) return;

@@ -2,7 +2,7 @@ import type { Compare, CompareResult, LeaseId } from "@quorate/wire";
 import { type ByteSource, valueArgument } from "../arguments/byte-argument.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { requireWholeNumber } from "../arguments/options-argument.ts";
-import { type Keys, keysArgument } from "../values/keys.ts";
+import { type Keys, parseKeysArgument } from "../values/keys.ts";
 import { leaseArgument, type LeaseReference } from "./lease-argument.ts";
 
 /** The properties of a key that can be compared, and the type of each operand. */
@@ -40,7 +40,7 @@ export function compare<Target extends keyof CompareOperands>(
   operator: CompareOperator,
   operand: CompareOperands[Target],
 ): Compare {
-  const { key, rangeEnd } = keysArgument(keys);
+  const { key, rangeEnd } = parseKeysArgument(keys);
   if (typeof operator !== "string" || !Object.hasOwn(RESULTS, operator)) {
     throw invalidArgument("operator", operator, Object.keys(RESULTS).join(" or "));
   }

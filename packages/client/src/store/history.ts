@@ -11,7 +11,7 @@ import type { ClientCalls } from "../connection/client-calls.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
 import { CancellableIterator } from "../runtime/loop-stream.ts";
 import { historyChangedError } from "../runtime/request-error.ts";
-import { type Keys, keysArgument } from "../values/keys.ts";
+import { type Keys, parseKeysArgument } from "../values/keys.ts";
 import { type StoredRecord, storedRecord } from "../values/stored-record.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
@@ -61,7 +61,7 @@ export interface HistoryStream extends AsyncIterableIterator<HistoryChange>, Asy
   return(): Promise<IteratorResult<HistoryChange, undefined>>;
 }
 
-type Selection = Omit<HistoryRequest, "type" | "requestId">;
+type HistoryQuery = Omit<HistoryRequest, "type" | "requestId">;
 
 const HISTORY_OPTION_NAMES = [
   ...CANCELLATION_OPTION_NAMES,
@@ -77,17 +77,17 @@ export function readHistory(
   keys: Keys,
   options: OrDefault<HistoryOptions>,
 ): HistoryStream {
-  const range = keysArgument(keys, options);
-  const passed = new PassedOptions(options, HISTORY_OPTION_NAMES);
+  const range = parseKeysArgument(keys, options);
+  const passedOptions = new PassedOptions(options, HISTORY_OPTION_NAMES);
   const selection = {
     ...range,
-    fromRevision: passed.integer("fromRevision", 0) ?? 0,
-    toRevision: passed.integer("toRevision", 0) ?? 0,
-    limit: passed.integer("limit", 0) ?? 0,
-    isOldestFirst: passed.oneOf("order", ["newest", "oldest"]) === "oldest",
+    fromRevision: passedOptions.integer("fromRevision", 0) ?? 0,
+    toRevision: passedOptions.integer("toRevision", 0) ?? 0,
+    limit: passedOptions.integer("limit", 0) ?? 0,
+    isOldestFirst: passedOptions.oneOf("order", ["newest", "oldest"]) === "oldest",
     cursor: null,
   };
-  return new HistoryReader(calls, selection, calls.limitsOf(passed));
+  return new HistoryReader(calls, selection, calls.limitsOf(passedOptions));
 }
 
 /** Returns the store's revision at `time`. Any node that knows the leader can answer. */
@@ -114,10 +114,10 @@ class HistoryReader extends CancellableIterator<HistoryChange> implements Histor
   revision = 0;
   compactRevision = 0;
   readonly #calls: ClientCalls;
-  readonly #selection: Selection;
+  readonly #selection: HistoryQuery;
   readonly #limits: RequestLimits;
 
-  constructor(calls: ClientCalls, selection: Selection, limits: RequestLimits) {
+  constructor(calls: ClientCalls, selection: HistoryQuery, limits: RequestLimits) {
     super(limits.signal);
     this.#calls = calls;
     this.#selection = selection;
@@ -126,7 +126,7 @@ class HistoryReader extends CancellableIterator<HistoryChange> implements Histor
 
   protected override async *read(signal: AbortSignal): AsyncGenerator<HistoryChange, undefined> {
     const { lineage } = this.#calls.context.nodes;
-    let selection: Selection | null = this.#selection;
+    let selection: HistoryQuery | null = this.#selection;
     while (selection !== null) {
       const page: HistoryReply = await this.#requestPage(selection, signal);
       if (lineage.endReason !== null) {
@@ -140,10 +140,10 @@ class HistoryReader extends CancellableIterator<HistoryChange> implements Histor
   }
 
   #nextSelection(
-    selection: Selection,
+    selection: HistoryQuery,
     receivedCount: number,
     cursor: HistoryCursor | null,
-  ): Selection | null {
+  ): HistoryQuery | null {
     const { limit, toRevision } = selection;
     if (cursor === null || (limit > 0 && receivedCount >= limit)) return null;
     return {
@@ -154,7 +154,7 @@ class HistoryReader extends CancellableIterator<HistoryChange> implements Histor
     };
   }
 
-  #requestPage(selection: Selection, signal: AbortSignal): Promise<HistoryReply> {
+  #requestPage(selection: HistoryQuery, signal: AbortSignal): Promise<HistoryReply> {
     const request = callRequest("History", {
       operationName: "history",
       fields: () => selection,

@@ -77,19 +77,19 @@ export class LeaseCalls {
   }
 
   async grant(ttlMs: number, options: OrDefault<GrantLeaseOptions>): Promise<ClientLease> {
-    const requestedTtlMs = ttlArgument(ttlMs);
+    const requestedTtlMs = parseTtlArgument(ttlMs);
     // List `leaseId` as a known option only if the caller passed it. `PassedOptions` rejects any
     // unknown option whose name resembles a known one. If `leaseId` were always listed, a caller
     // who reuses the options of a `put` would have `lease` rejected as a typo.
     const leaseIdOption = Object.hasOwn(Object(options) as object, "leaseId") ? ["leaseId"] : [];
     const knownOptions = [...REQUEST_OPTIONS, "keepAlive", ...leaseIdOption];
-    const passed = new PassedOptions(options, knownOptions, GRANT_LEASE_RULES);
-    const keepAlive = passed.flag("keepAlive", true);
+    const passedOptions = new PassedOptions(options, knownOptions, GRANT_LEASE_RULES);
+    const keepAlive = passedOptions.flag("keepAlive", true);
     const { random, stack } = this.#calls.context.platform;
-    const leaseId = leaseArgument("leaseId", passed.get("leaseId") ?? newLeaseId(random));
-    const limits = this.#calls.limitsOf(passed);
+    const leaseId = leaseArgument("leaseId", passedOptions.get("leaseId") ?? newLeaseId(random));
+    const limits = this.#calls.limitsOf(passedOptions);
     const remainingLimits = trackRemainingLimits(stack, limits);
-    const beganMs = stack.nowMs();
+    const startedAtMs = stack.nowMs();
     const needsRenewal = ({ sentAtMs, ttlMs: grantedMs }: LeaseValidity): boolean =>
       stack.nowMs() - sentAtMs >= grantedMs * SLOW_GRANT_TTL_FRACTION;
     let granted = await this.#grant(leaseId, requestedTtlMs, limits);
@@ -98,7 +98,7 @@ export class LeaseCalls {
     while (
       keepAlive &&
       needsRenewal(granted) &&
-      stack.nowMs() < beganMs + effectiveTimeoutMs(limits)
+      stack.nowMs() < startedAtMs + effectiveTimeoutMs(limits)
     ) {
       const renewed = await this.#renewGranted(leaseId, remainingLimits());
       granted =
@@ -203,11 +203,11 @@ export class LeaseCalls {
     options: OrDefault<TimeToLiveOptions>,
   ): Promise<TimeToLive> {
     const leaseId = leaseArgument("lease", lease);
-    const passed = new PassedOptions(options, [...REQUEST_OPTIONS, "keys"]);
-    const wantsKeys = passed.flag("keys", false);
+    const passedOptions = new PassedOptions(options, [...REQUEST_OPTIONS, "keys"]);
+    const wantsKeys = passedOptions.flag("keys", false);
     const remainingLimits = trackRemainingLimits(
       this.#calls.context.platform.stack,
-      this.#calls.limitsOf(passed),
+      this.#calls.limitsOf(passedOptions),
     );
     const keys: Uint8Array[] = [];
     for (;;) {
@@ -249,7 +249,7 @@ export class LeaseCalls {
 }
 
 /** Rounds a TTL up to whole ms. @throws RequestError `invalid`. */
-function ttlArgument(ttlMs: unknown): number {
+function parseTtlArgument(ttlMs: unknown): number {
   if (typeof ttlMs === "number" && ttlMs > 0 && ttlMs <= Number.MAX_SAFE_INTEGER) {
     return Math.ceil(ttlMs);
   }

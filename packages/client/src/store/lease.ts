@@ -178,11 +178,11 @@ export class ClientLease implements Lease, ClientResource {
     this.#hasEnded = true;
     this.#expiryTimer?.cancel();
     this.#keepAliveTimer?.cancel();
-    this.#calls.remove(this);
+    this.#calls.removeResource(this);
     this.#controller.abort(reason);
   }
 
-  historyChanged(cause: RequestError): void {
+  onHistoryChanged(cause: RequestError): void {
     this.end(leaseLostError(`lease ${this.id} has ended: ${cause.message}`, cause));
   }
 

@@ -40,11 +40,11 @@ export async function list(
   limits: RequestLimits,
 ): Promise<ListResult> {
   const merger = new PageMerger(selection);
-  const remainingLimits = trackRemainingLimits(calls.context.platform.stack, limits);
+  const remainingRequestLimits = trackRemainingLimits(calls.context.platform.stack, limits);
   for (let next: RangeSelection | null = merger.nextSelection; next !== null;) {
     const page = await readPage(calls, { ...next, countsRest: true }, readMode, {
       firstPageRevision: merger.revision,
-      limits: remainingLimits(),
+      limits: remainingRequestLimits(),
     });
     next = merger.add(page);
   }
@@ -114,14 +114,16 @@ class PageMerger {
       this.#kvs = this.#kvs.sort(this.#compare).slice(0, this.#fetchLimit);
     }
     if (page.rest === null) return null;
-    const remainingLimit = isInKeyOrder ? this.#fetchLimit - this.#kvs.length : this.#fetchLimit;
+    const recordsLeftToFetch = isInKeyOrder
+      ? this.#fetchLimit - this.#kvs.length
+      : this.#fetchLimit;
     this.nextSelection = {
       ...this.nextSelection,
       ...page.rest,
       revision: revision === 0 ? page.revision : revision,
-      limit: remainingLimit === Infinity ? 0 : remainingLimit,
+      limit: recordsLeftToFetch === Infinity ? 0 : recordsLeftToFetch,
       // Once the limit is reached, the rest is only counted.
-      countOnly: this.#selection.countOnly || remainingLimit === 0,
+      countOnly: this.#selection.countOnly || recordsLeftToFetch === 0,
     };
     return this.nextSelection;
   }

@@ -13,7 +13,7 @@ import {
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { PassedOptions } from "../arguments/options-argument.ts";
 import { makePrintable } from "../runtime/printable.ts";
-import { type Keys, keysArgument } from "../values/keys.ts";
+import { type Keys, parseKeysArgument } from "../values/keys.ts";
 import { leaseArgument, type LeaseReference } from "./lease-argument.ts";
 import { SELECT_OPTIONS, type SelectOptions, parseRangeSelection } from "./range-options.ts";
 import { type StoredRecord, storedRecord } from "../values/stored-record.ts";
@@ -21,7 +21,7 @@ import { Step, type Steps } from "./step.ts";
 import {
   type Branches,
   readOutcome,
-  transactionArgument,
+  parseTransactionArgument,
   type TransactionOutcome,
 } from "./transaction.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
@@ -120,7 +120,7 @@ export function withLease({ operation, read }: Step<PutAnswer>, lease: LeaseId):
 /** Reads keys. It sees the changes made by earlier steps. */
 export function list(keys: Keys, options?: OrDefault<SelectOptions>): Step<ListAnswer> {
   const passedOptions = new PassedOptions(options, SELECT_OPTIONS, RANGE_READ_RULES);
-  const selection = parseRangeSelection(keysArgument(keys, options), passedOptions);
+  const selection = parseRangeSelection(parseKeysArgument(keys, options), passedOptions);
   return new Step(rangeOperation(selection), (answer) =>
     answer.kind === "range"
       ? makePrintable({ ...answer, kvs: answer.kvs.map(storedRecord) })
@@ -131,7 +131,7 @@ export function list(keys: Keys, options?: OrDefault<SelectOptions>): Step<ListA
 /** Deletes keys. */
 export function deleteRange(keys: Keys, options?: OrDefault<DeleteChoices>): Step<DeleteAnswer> {
   const passedOptions = new PassedOptions(options, ["prevKv"], DELETE_RANGE_RULES);
-  return deleteStep(keysArgument(keys, options), passedOptions);
+  return deleteStep(parseKeysArgument(keys, options), passedOptions);
 }
 
 /** Like {@link deleteRange}, for arguments that are already validated. */
@@ -151,7 +151,7 @@ export function deleteStep(range: KeyRange, passedOptions: PassedOptions): Step<
 export function txn<const Success extends Steps, const Failure extends Steps>(
   branches: Branches<Success, Failure>,
 ): Step<{ readonly kind: "txn" } & TransactionOutcome<Success, Failure>> {
-  const transaction = transactionArgument(branches);
+  const transaction = parseTransactionArgument(branches);
   const branchesCopy = { ...branches };
   return new Step({ kind: "txn", ...transaction }, (answer) => {
     const outcome = answer.kind === "txn" ? readOutcome(branchesCopy, answer) : null;

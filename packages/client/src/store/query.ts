@@ -36,13 +36,13 @@ export async function queryApplication(
 ): Promise<Uint8Array | null> {
   const { nodes, platform } = calls.context;
   const bytes = valueArgument(query, "query");
-  const passed = new PassedOptions(options, QUERY_OPTIONS);
-  const waitMs = passed.get("waitMs") ?? 0;
+  const passedOptions = new PassedOptions(options, QUERY_OPTIONS);
+  const waitMs = passedOptions.get("waitMs") ?? 0;
   if (typeof waitMs !== "number" || !(waitMs >= 0)) {
     throw invalidArgument("waitMs", waitMs, "a number of ms, 0 or more");
   }
-  const readMode = parseReadMode(passed, nodes);
-  const limits = calls.limitsOf(passed);
+  const readMode = parseReadMode(passedOptions, nodes);
+  const limits = calls.limitsOf(passedOptions);
   const deadlineMs = platform.stack.nowMs() + waitMs;
   const remainingWaitMs = (): number => Math.max(0, Math.ceil(deadlineMs - platform.stack.nowMs()));
 

@@ -4,7 +4,7 @@ import type { ClientCalls } from "../connection/client-calls.ts";
 import type { GetOptions, GetResult, RequestOptions } from "../connection/client-options.ts";
 import { GET_RULES, LIST_RULES, RANGE_RULES } from "../arguments/foreign-options.ts";
 import { PassedOptions, REQUEST_OPTIONS } from "../arguments/options-argument.ts";
-import { type Keys, keysArgument, oneKeyArgument } from "../values/keys.ts";
+import { type Keys, parseKeysArgument, parseSingleKeyArgument } from "../values/keys.ts";
 import { type HistoryOptions, type HistoryStream, readHistory, revisionAt } from "./history.ts";
 import { list, type ListResult } from "./list.ts";
 import {
@@ -36,7 +36,7 @@ export class Reads {
   }
 
   get(key: ByteSource, options?: OrDefault<GetOptions>): Promise<ValueResult> {
-    const keyBytes = oneKeyArgument(key, "list");
+    const keyBytes = parseSingleKeyArgument(key, "list");
     const passedOptions = new PassedOptions(options, REQUEST_OPTIONS, GET_RULES);
     const { consistency, maxStalenessMs, pinnedTo } = parseReadMode(
       passedOptions,
@@ -69,7 +69,7 @@ export class Reads {
   };
 
   list(keys: Keys, options: OrDefault<ListOptions>): Promise<ListResult> {
-    const range = keysArgument(keys, options);
+    const range = parseKeysArgument(keys, options);
     const passedOptions = new PassedOptions(options, LIST_OPTIONS, LIST_RULES);
     const selection = parseRangeSelection(range, passedOptions);
     return list(
@@ -81,7 +81,7 @@ export class Reads {
   }
 
   range(keys: Keys, options: OrDefault<RangeOptions>): RecordStream {
-    const range = keysArgument(keys, options);
+    const range = parseKeysArgument(keys, options);
     const passedOptions = new PassedOptions(options, RANGE_OPTIONS, RANGE_RULES);
     const selection = parseRangeSelection(range, passedOptions);
     const readMode = parseReadMode(passedOptions, this.#calls.context.nodes);

@@ -119,8 +119,8 @@ export class TtlLeases {
         return await write(leaseOf, remainingLimits());
       } catch (error) {
         if (isLastAttempt || leases.length === 0 || !isLeaseRefused(error)) throw error;
-        for (const [at, { name }] of windowIds.entries()) {
-          if (this.#windows.get(name)?.sharedLeaseId === leases[at]) this.#windows.delete(name);
+        for (const [index, { name }] of windowIds.entries()) {
+          if (this.#windows.get(name)?.sharedLeaseId === leases[index]) this.#windows.delete(name);
         }
       }
     }

@@ -20,7 +20,7 @@ import {
   listenerOption,
   PassedOptions,
 } from "../arguments/options-argument.ts";
-import { type Keys, keysArgument } from "../values/keys.ts";
+import { type Keys, parseKeysArgument } from "../values/keys.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
 /**
@@ -164,7 +164,7 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
    * Called when the client detects that the cluster's data was replaced, as by a restore from
    * backup.
    */
-  historyChanged(error: RequestError): void {
+  onHistoryChanged(error: RequestError): void {
     this.#discardAndClose(error);
   }
 
@@ -187,7 +187,7 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
   /** Ends the watch. Unread changes remain readable. */
   #close(error: RequestError | null): void {
     this.#hasEnded = true;
-    this.#calls.remove(this);
+    this.#calls.removeResource(this);
     removeAbortListener(this.#options.signal, this.#onAbort);
     this.#stopSearching?.();
     this.#cancelDeadline();
@@ -436,23 +436,23 @@ export class Watches {
     options: OrDefault<WatchOptions>,
     preferredNode: "leader" | "any" = "any",
   ): Watch {
-    const range = keysArgument(keys, options);
-    const passed = new PassedOptions(options, WATCH_OPTIONS, WATCH_RULES);
+    const range = parseKeysArgument(keys, options);
+    const passedOptions = new PassedOptions(options, WATCH_OPTIONS, WATCH_RULES);
     const { endpoints } = this.#calls.context.nodes;
     if (endpoints.length === 0) throw invalidArgument("endpoints", [], "at least one host:port");
     return new ClientWatch(this.#calls, this.#shared, {
       ...range,
       prefersLeader: preferredNode === "leader",
       endsOnPermissionDenied: preferredNode === "leader",
-      ...passed.limits(Infinity),
-      deniedRetryTimeoutMs: passed.limits(ACCESS_DENIED_RETRY_MAX_MS).timeoutMs,
-      startRevision: passed.integer("startRevision", 0) ?? 0,
-      prevKv: passed.flag("prevKv", false),
-      noPut: passed.flag("noPut", false),
-      noDelete: passed.flag("noDelete", false),
-      progressNotify: passed.flag("progressNotify", false),
-      onConnect: listenerOption(passed, "onConnect"),
-      onDisconnect: listenerOption(passed, "onDisconnect"),
+      ...passedOptions.limits(Infinity),
+      deniedRetryTimeoutMs: passedOptions.limits(ACCESS_DENIED_RETRY_MAX_MS).timeoutMs,
+      startRevision: passedOptions.integer("startRevision", 0) ?? 0,
+      prevKv: passedOptions.flag("prevKv", false),
+      noPut: passedOptions.flag("noPut", false),
+      noDelete: passedOptions.flag("noDelete", false),
+      progressNotify: passedOptions.flag("progressNotify", false),
+      onConnect: listenerOption(passedOptions, "onConnect"),
+      onDisconnect: listenerOption(passedOptions, "onDisconnect"),
     });
   }
 }

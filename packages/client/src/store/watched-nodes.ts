@@ -23,7 +23,7 @@ const LAG_MIN_MS = 1000;
  * Checking whether a node lags takes two probe intervals. The other nodes' revisions are fetched in
  * the first, and the suspected node's revision in the second.
  */
-const COMPARISON_ROUNDS = 2;
+const LAG_CHECK_INTERVAL_COUNT = 2;
 /** After a node has lagged, new watches prefer other nodes for this long. */
 const AVOID_LAGGING_NODE_MS = 60_000;
 
@@ -71,7 +71,7 @@ interface WatchedNode {
   /** Consecutive intervals with neither events nor a reply to a probe. */
   silentIntervals: number;
   /** For how many more intervals this node's revision is compared with those of the other nodes. */
-  comparisonRoundsLeft: number;
+  lagCheckIntervalsLeft: number;
   /** The status request that is in flight to this node, or null if there is none. */
   statusRequest: LinkRequest | null;
   /** What was observed of the node in this interval. */
@@ -137,7 +137,7 @@ export class WatchedNodes {
       watches: new Set(),
       watchCountByStartKey: new Map(),
       silentIntervals: 0,
-      comparisonRoundsLeft: 0,
+      lagCheckIntervalsLeft: 0,
       statusRequest: null,
       health: { hasEvents: false, isCaughtUp: true, hasLeader: false },
       lastProbeError: null,
@@ -195,9 +195,9 @@ export class WatchedNodes {
     // arrive. The node does not count as silent during that time.
     const isReceiving = this.#context.nodes.link(endpoint).idleMs("Watch") < PROBE_INTERVAL_MS;
     node.silentIntervals = hasEvents || isReceiving || isCaughtUp ? 0 : node.silentIntervals + 1;
-    node.comparisonRoundsLeft = isCaughtUp
-      ? Math.max(0, node.comparisonRoundsLeft - 1)
-      : COMPARISON_ROUNDS;
+    node.lagCheckIntervalsLeft = isCaughtUp
+      ? Math.max(0, node.lagCheckIntervalsLeft - 1)
+      : LAG_CHECK_INTERVAL_COUNT;
     if (node.silentIntervals >= SILENT_INTERVALS_MAX) {
       const betterEndpoint = this.#probes.findMostAdvancedOtherNode(endpoint, 0)?.endpoint ?? null;
       const isWholeClusterSlow =
@@ -214,9 +214,9 @@ export class WatchedNodes {
   #probe(endpoint: string, node: WatchedNode): void {
     const [watch] = node.watches;
     const key = watch?.startKey ?? Uint8Array.of(0);
-    const targets = node.comparisonRoundsLeft > 0 ? this.#context.nodes.endpoints : [endpoint];
+    const targets = node.lagCheckIntervalsLeft > 0 ? this.#context.nodes.endpoints : [endpoint];
     for (const target of targets) this.#probes.send(target, key);
-    if (node.comparisonRoundsLeft > 0) node.statusRequest ??= this.#checkLag(endpoint, node);
+    if (node.lagCheckIntervalsLeft > 0) node.statusRequest ??= this.#checkLag(endpoint, node);
   }
 
   /**

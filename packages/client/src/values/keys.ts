@@ -43,7 +43,7 @@ const CALL_OPTION_NAMES = [
  * @param options the call's options, checked for selection fields that were put there by mistake.
  * @throws RequestError `invalid` or `tooLarge`.
  */
-export function keysArgument(keys: unknown, options?: unknown): KeyRange {
+export function parseKeysArgument(keys: unknown, options?: unknown): KeyRange {
   rejectMisplacedFields(keys, options);
   if (!isSelectionObject(keys)) return { key: keyArgument(keys), rangeEnd: SINGLE_KEY_END };
   const { prefix, from, to } = keys;
@@ -69,7 +69,7 @@ export function keysArgument(keys: unknown, options?: unknown): KeyRange {
  * Validates the key passed to a method that takes a single key. If the caller passed a prefix or a
  * range instead, the error recommends calling the method named `rangeMethod`.
  */
-export function oneKeyArgument(key: unknown, rangeMethod: string): Uint8Array {
+export function parseSingleKeyArgument(key: unknown, rangeMethod: string): Uint8Array {
   if (!isSelectionObject(key) || !SELECTION_FIELDS.some((name) => name in key)) {
     return keyArgument(key);
   }
@@ -104,7 +104,7 @@ function isPrefixOptionRedundant(keys: unknown, options: unknown): boolean {
   return typeof startKey === "string" && typeof prefix === "string" && startKey.startsWith(prefix);
 }
 
-/** The inverse of {@link keysArgument}. */
+/** The inverse of {@link parseKeysArgument}. */
 export function rangeToKeys({ key, rangeEnd }: KeyRange): Keys {
   if (rangeEnd.byteLength === 0) return key;
   return isUnbounded(rangeEnd) ? { from: key } : { from: key, to: rangeEnd };

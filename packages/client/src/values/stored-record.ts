@@ -125,17 +125,17 @@ export function storedRecord(record: KeyRecord): StoredRecord {
  * record, so later records are copied eagerly.
  */
 export function lazilyCopiedRecord(record: KeyRecord, readTracker: ValueReadTracker): StoredRecord {
-  const isDeferred = !readTracker.hasReadValue && record.value.length > CHEAP_COPY_MAX_BYTES;
-  return new CopiedRecord(record, isDeferred ? readTracker : null);
+  const shouldCopyLazily = !readTracker.hasReadValue && record.value.length > CHEAP_COPY_MAX_BYTES;
+  return new CopiedRecord(record, shouldCopyLazily ? readTracker : null);
 }
 
 /**
  * Wraps the result of a `get` for the application. The result is a plain object whose methods are
  * not enumerable, because programs written for Quorate 0.1 compare and copy it as plain data.
  */
-export function storedValue(found: KeyValue): StoredValue {
-  const { createRevision, modRevision, version } = found;
-  const copy = { value: new Uint8Array(found.value), createRevision, modRevision, version };
+export function storedValue(keyValue: KeyValue): StoredValue {
+  const { createRevision, modRevision, version } = keyValue;
+  const copy = { value: new Uint8Array(keyValue.value), createRevision, modRevision, version };
   // Separate `defineProperty` calls take half the time of one `defineProperties`.
   Object.defineProperty(copy, "text", TEXT_METHOD_DESCRIPTOR);
   Object.defineProperty(copy, "json", JSON_METHOD_DESCRIPTOR);

@@ -110,11 +110,11 @@ export async function* readLog(
     nextSegment === null ? head : "what" in nextSegment ? nextSegment : nextSegment.header;
   const lastLostIndex =
     "what" in nextHeader ? lastMissingIndex : Math.min(lastMissingIndex, nextHeader.previousIndex);
-  const isGap = lastLostIndex <= reachedIndex;
-  const what = isGap
+  const wasNeverArchived = lastLostIndex <= reachedIndex;
+  const what = wasNeverArchived
     ? `the log entries ${reachedIndex + 1} to ${lastMissingIndex} were never archived, because the cluster had already dropped them`
     : `the segments with the log entries ${reachedIndex + 1} to ${lastLostIndex} are missing`;
-  yield { name: inFolder(folder, "log"), what, index: reachedIndex, isGap };
+  yield { name: inFolder(folder, "log"), what, index: reachedIndex, isGap: wasNeverArchived };
 }
 
 /** Reads `segments` and yields each one, skipping any that is missing or damaged. */

@@ -50,9 +50,9 @@ export function timedEntries({ header, entries }: Segment): TimedEntry[] {
   let { timeMs } = header;
   const timed = entries.toReversed().map((entry) => {
     if (entry.kind !== "command") return { entry, timeMs: null, isApproximate: false };
-    const stampMs = readTimestamp(entry.data);
-    timeMs = stampMs ?? timeMs;
-    return { entry, timeMs, isApproximate: stampMs === null };
+    const timestampMs = readTimestamp(entry.data);
+    timeMs = timestampMs ?? timeMs;
+    return { entry, timeMs, isApproximate: timestampMs === null };
   });
   return timed.reverse();
 }
@@ -110,10 +110,10 @@ export async function completeUntilMs(source: ArchiveSource, lineage: Lineage): 
   const recent = (await listSegments(source, folder, group)).slice(-CLOCK_SKEW_SAMPLE_SEGMENTS);
   let archiverClockAheadMs = 0;
   for await (const segment of readIntactSegments(source, lineage, recent)) {
-    const stampMs = timedEntries(segment).findLast(({ timeMs }) => timeMs !== null)?.timeMs;
+    const lastTimestampMs = timedEntries(segment).findLast(({ timeMs }) => timeMs !== null)?.timeMs;
     archiverClockAheadMs = Math.max(
       archiverClockAheadMs,
-      segment.header.timeMs - (stampMs ?? Infinity),
+      segment.header.timeMs - (lastTimestampMs ?? Infinity),
     );
   }
   return head.timeMs - (archiverClockAheadMs > ARCHIVER_READ_DELAY_MS ? archiverClockAheadMs : 0);
@@ -187,8 +187,8 @@ function mergeRuns(runs: readonly EntryRun[]): EntryRun[] {
  * timestamp. Other commands have one only if their data format supports timestamps.
  */
 function readTimestamp(data: Uint8Array): number | null {
-  const stampedMs = wallClockOf(data);
-  if (stampedMs !== null) return stampedMs;
+  const timestampMs = wallClockOf(data);
+  if (timestampMs !== null) return timestampMs;
   const command = decodeCommand(data);
   return command.kind === "changeAccess" ? (command.wallClockMs ?? null) : null;
 }

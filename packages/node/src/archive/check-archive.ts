@@ -108,16 +108,16 @@ function firstBackupAfter(
 
 /**
  * Verifies one full backup, and replays the log after it.
- * @param skipsReplay Only verify the backup, because the replay from an earlier backup has already
- * covered that log.
+ * @param shouldSkipReplay Only verify the backup, because the replay from an earlier backup has
+ * already covered that log.
  */
 async function checkBackupAndReplay(
   source: ArchiveSource,
   lineage: Lineage,
   fullBackup: ArchivePart,
-  skipsReplay: boolean,
+  shouldSkipReplay: boolean,
 ): Promise<{ span?: ReplayedSpan; problem?: ArchiveProblem }> {
-  const replay = await (skipsReplay
+  const replay = await (shouldSkipReplay
     ? readFullBackup(source, lineage, fullBackup, new KvRestorer(null))
     : ArchiveReplay.load(source, lineage, fullBackup));
   if (!(replay instanceof ArchiveReplay)) return "what" in replay ? { problem: replay } : {};

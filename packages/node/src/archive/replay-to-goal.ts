@@ -80,7 +80,7 @@ export async function replayTo(
 ): Promise<ReplayResult | ArchiveRefusal> {
   const { folder } = lineage;
   const { timeMs: goalMs = Infinity, earlierIndex = 0 } = goal;
-  const bypassed: ArchiveProblem[] = [];
+  const backupLoadProblems: ArchiveProblem[] = [];
   let failure: BrokenArchive = { kind: "broken", problems: [], newest: null };
   for (const fullBackup of candidateBackups(lineage, goal)) {
     // If a replay has already failed at missing or damaged log entries, skip older backups. Their
@@ -88,30 +88,30 @@ export async function replayTo(
     if (failure.newest !== null && !mayBeAfterGoal(fullBackup, goal)) continue;
     const replay = await ArchiveReplay.load(source, lineage, fullBackup);
     if ("what" in replay) {
-      bypassed.push(replay);
+      backupLoadProblems.push(replay);
       continue;
     }
     if (replay.earliestRestorableMs > goalMs && fullBackup.index > earlierIndex) continue;
     const outcome = await replay.run(goal);
     const { index, revision, timeMs } = replay.lastGoodPosition;
-    const problemOrGoal = outcome === "end" ? problemAtEnd(lineage, goal, index) : outcome;
+    const stopReason = outcome === "end" ? problemAtEnd(lineage, goal, index) : outcome;
     // The replay may have stopped at a damaged or missing entry. Accept it anyway if the goal is
     // exactly the time of the last intact entry. This gives the operator a way to restore every
     // intact entry. Asking for a revision could miss the last ones, because changes to users or
     // leases do not raise the revision.
     const isAtGoalTime = replay.isStateValid && goal.timeMs === timeMs;
-    if (problemOrGoal === "goal" || isAtGoalTime) {
-      const warnings = warningsFor(fullBackup, goal, [...failure.problems, ...bypassed]);
-      if (problemOrGoal === "goal") {
+    if (stopReason === "goal" || isAtGoalTime) {
+      const warnings = warningsFor(fullBackup, goal, [...failure.problems, ...backupLoadProblems]);
+      if (stopReason === "goal") {
         warnings.push(...(await clockSkewWarnings(source, lineage, goal)));
-      } else warnings.push(withNote(problemOrGoal, TRUNCATED_NOTE));
+      } else warnings.push(withNote(stopReason, TRUNCATED_NOTE));
       return finishReplay(source, lineage, goal, { replay, warnings, isAtEnd: outcome === "end" });
     }
-    failure = { kind: "broken", problems: [problemOrGoal], newest: { folder, revision, timeMs } };
+    failure = { kind: "broken", problems: [stopReason], newest: { folder, revision, timeMs } };
   }
   return explainFailure(source, lineage, {
     ...failure,
-    problems: [...failure.problems, ...bypassed],
+    problems: [...failure.problems, ...backupLoadProblems],
   });
 }
 
@@ -136,7 +136,7 @@ async function finishReplay(
   if (untilMs !== null && timeMs > untilMs && timeMs !== reachedMs) {
     return outOfRangeRefusal(source, lineage, untilMs);
   }
-  if (isAfterHead(head, goal, revision)) {
+  if (isGoalAfterArchiveEnd(head, goal, revision)) {
     return outOfRangeRefusal(source, lineage, await completeUntilMs(source, lineage));
   }
   // Check the store's history too: a clock may have gone back during a period that the archived log
@@ -183,7 +183,7 @@ async function clockSkewWarnings(
  * entry that changes no key is dated 10:10. The clock is then set back, and the head records 10:00
  * as the archive's end. A goal of 10:05 is before that entry, but past the end.
  */
-function isAfterHead(
+function isGoalAfterArchiveEnd(
   head: Lineage["head"],
   { timeMs = 0, laterIndex = Infinity }: Goal,
   revision: number,
@@ -245,18 +245,18 @@ async function firstRestorablePointAfter(
 function warningsFor(
   fullBackup: ArchivePart,
   goal: Goal,
-  bypassed: readonly ArchiveProblem[],
+  earlierProblems: readonly ArchiveProblem[],
 ): ArchiveProblem[] {
   if (!mayBeAfterGoal(fullBackup, goal)) {
-    return bypassed.map((problem) => withNote(problem, SAME_STATE_NOTE));
+    return earlierProblems.map((problem) => withNote(problem, SAME_STATE_NOTE));
   }
   const noOlderBackupProblem = {
     name: fullBackup.name,
     index: fullBackup.index,
     what: "nothing older is archived",
   };
-  const isBeforeLog = bypassed.length === 0 && goal.earlierIndex === 0;
-  return (isBeforeLog ? [noOlderBackupProblem] : bypassed).map((problem) =>
+  const isGoalBeforeArchivedLog = earlierProblems.length === 0 && goal.earlierIndex === 0;
+  return (isGoalBeforeArchivedLog ? [noOlderBackupProblem] : earlierProblems).map((problem) =>
     withNote(problem, LATE_BACKUP_NOTE),
   );
 }

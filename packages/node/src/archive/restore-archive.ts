@@ -51,9 +51,9 @@ export async function restoreArchive(
         const otherLineages = summarizeLineages(lineages.filter((other) => other !== lineage));
         return { ...result, histories: [...result.histories, ...otherLineages] };
       }
-      const hasFallback =
+      const shouldSearchOtherLineages =
         result.kind === "broken" && result.newest === null && wantsNewestState(goal);
-      return hasFallback
+      return shouldSearchOtherLineages
         ? { ...result, newest: await newestInOtherLineages(source, lineage, relisted) }
         : result;
     }

@@ -31,7 +31,7 @@ export async function findLogPositionAtTime(
   lineage: Lineage,
   runs: readonly EntryRun[],
 ): Promise<LogPositionOfTime | ArchiveRefusal> {
-  const crossingBefore = (runIndex: number): LogPositionOfTime => ({
+  const positionBeforeRun = (runIndex: number): LogPositionOfTime => ({
     earlierIndex: runs[runIndex - 1]?.lastIndex ?? 0,
     laterIndex: runs[runIndex]?.firstIndex ?? Infinity,
   });
@@ -40,12 +40,12 @@ export async function findLogPositionAtTime(
     firstLaterRunIndex,
     runs.findLastIndex(({ isLater }) => !isLater) + 1,
   );
-  let crossing = crossingBefore(firstLaterRunIndex);
-  if (outOfOrderRuns.length === 0) return crossing;
+  let cutPosition = positionBeforeRun(firstLaterRunIndex);
+  if (outOfOrderRuns.length === 0) return cutPosition;
   // A clock went back, so runs from before and after the target time alternate. A run that changed
   // neither keys nor users can go on either side of the cut. Replay the log to find out which runs
   // changed something.
-  let state = await stateAt(source, lineage, crossing.earlierIndex);
+  let state = await stateAt(source, lineage, cutPosition.earlierIndex);
   let candidateRevisions = [state?.revision];
   let hasLaterChange = false;
   for (const [at, { lastIndex, isLater }] of outOfOrderRuns.entries()) {
@@ -54,13 +54,13 @@ export async function findLogPositionAtTime(
     const hasChanged = state === null || state.fingerprint !== previous?.fingerprint;
     if (isLater) hasLaterChange ||= hasChanged;
     else if (!hasLaterChange) {
-      [crossing, candidateRevisions] = [
-        crossingBefore(firstLaterRunIndex + at + 1),
+      [cutPosition, candidateRevisions] = [
+        positionBeforeRun(firstLaterRunIndex + at + 1),
         [state?.revision],
       ];
     } else if (hasChanged) candidateRevisions.push(state?.revision);
   }
-  if (candidateRevisions.length === 1) return crossing;
+  if (candidateRevisions.length === 1) return cutPosition;
   const knownRevisions = new Set(candidateRevisions.filter((revision) => revision !== undefined));
   return { kind: "clockWentBack", folder: lineage.folder, revisions: [...knownRevisions] };
 }

@@ -36,7 +36,7 @@ export class MemoryBudget {
   /** How many connections were closed to free memory. */
   evictions = 0;
   readonly #onShortage: MemoryBudgetOptions["onShortage"];
-  readonly #operations: BudgetOperations;
+  readonly #accountCallbacks: BudgetOperations;
 
   constructor({ totalBytes, clock, onShortage }: MemoryBudgetOptions) {
     const clampedShareBytes = Math.max(
@@ -48,7 +48,7 @@ export class MemoryBudget {
     this.authenticatedPool = new Pool(totalBytes - unauthenticatedBytes, clock);
     this.unauthenticatedPool = new Pool(unauthenticatedBytes, clock);
     this.#onShortage = onShortage;
-    this.#operations = {
+    this.#accountCallbacks = {
       clock,
       poolOf: (owner) => this.#poolOf(owner),
       noteRefusal: (...refused) => this.#refuse(...refused),
@@ -65,7 +65,7 @@ export class MemoryBudget {
    * to free memory, it calls `onEvicted`, which must close the connection.
    */
   openAccount(owner: Owner, onEvicted: (reason: string) => void): Account {
-    return new Account(this.#operations, owner, onEvicted);
+    return new Account(this.#accountCallbacks, owner, onEvicted);
   }
 
   largestUsers(): User[] {

@@ -137,7 +137,7 @@ export class Pool {
       isEssential,
       accountUsage: account.usage,
       userUsage: account.user.usage,
-      userHoldsLittle: this.#isSmallUser(account, need),
+      isLightUser: this.#userHoldsLittleMemory(account, need),
       otherUploadsBytes: otherUploadBytes(account.user, need),
     };
     return canGrant(demand, this.capacityBytes, this.capacityBytes - this.usage.total + freedBytes);
@@ -172,7 +172,8 @@ export class Pool {
     const isBlockedByOthers = this.fits(account, need, this.usage.total - account.user.usage.total);
     while (!this.fits(account, need)) {
       const victim = isBlockedByOthers
-        ? (this.#findStalled(account, this.users.values()) ?? this.#findOversized(account, need))
+        ? (this.#findStalled(account, this.users.values()) ??
+          this.#findAccountOfMuchLargerUser(account, need))
         : this.#findStalled(account, [account.user]);
       if (victim === null) return false;
       victim.evict();
@@ -212,7 +213,7 @@ export class Pool {
    * Whether the user, even with this request granted, would hold at most a quarter of what the
    * largest user holds.
    */
-  #isSmallUser({ user }: PoolAccount, { bytes }: MemoryNeed): boolean {
+  #userHoldsLittleMemory({ user }: PoolAccount, { bytes }: MemoryNeed): boolean {
     return 4 * (user.usage.total + bytes) <= this.#largestUserUsage.total;
   }
 
@@ -240,10 +241,13 @@ export class Pool {
    * Finds the largest connection of the user that holds the most memory. That user must hold at
    * least twice what the requester's user would hold once `need` is granted.
    */
-  #findOversized(requester: PoolAccount, need: MemoryNeed): PoolAccount | null {
+  #findAccountOfMuchLargerUser(requester: PoolAccount, need: MemoryNeed): PoolAccount | null {
     // Evict nobody if enough memory will be freed when the pending requests finish. The exception
     // is a requester whose user holds little memory: it should not have to wait for those requests.
-    if (!this.#isSmallUser(requester, need) && this.fits(requester, need, this.usage.pending)) {
+    if (
+      !this.#userHoldsLittleMemory(requester, need) &&
+      this.fits(requester, need, this.usage.pending)
+    ) {
       return null;
     }
     const user = mostReclaimable(this.users.values());

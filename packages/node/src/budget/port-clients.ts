@@ -13,7 +13,7 @@ export interface PortClient {
    * Who is currently using the connection. The owner's `kind` is `stranger` if not authenticated,
    * `privileged` for a cluster member or an administrator, and otherwise `user`.
    */
-  ownerKind(): Owner;
+  currentOwner(): Owner;
   disconnect(): void;
 }
 
@@ -66,7 +66,7 @@ export class PortClients {
       return unauthenticated.length > EXTRA_UNAUTHENTICATED_SLOTS ? unauthenticated[0] : undefined;
     }
     const keepsAddedClient =
-      added.ownerKind().kind === "privileged" && largestGroup.at(-1) === added;
+      added.currentOwner().kind === "privileged" && largestGroup.at(-1) === added;
     return largestGroup.at(keepsAddedClient ? -2 : -1);
   }
 
@@ -79,7 +79,7 @@ export class PortClients {
     const byUser = new Map<string, PortClient[]>();
     let largestGroup: PortClient[] = [];
     for (const client of this.#clients) {
-      const { kind, name } = client.ownerKind();
+      const { kind, name } = client.currentOwner();
       const group = kind === "stranger" ? unauthenticated : (byUser.get(name) ?? []);
       group.push(client);
       if (kind === "stranger") continue;

@@ -80,7 +80,7 @@ export interface MemoryRequest {
    * Whether the requesting user holds far less memory than the user who holds the most. Such a user
    * is not the cause of a shortage.
    */
-  readonly userHoldsLittle: boolean;
+  readonly isLightUser: boolean;
   /**
    * Used to limit a user's concurrent uploads. An upload is a large request that arrives in parts.
    * The value is the memory held by the user's other uploads in progress.
@@ -99,7 +99,7 @@ export const CONNECTION_ALLOWANCE_BYTES: number = 8 * 1024;
 
 /**
  * The part of a pool that is reserved for essential requests (`MemoryRequest.isEssential`). Users
- * that hold little memory (`MemoryRequest.userHoldsLittle`) may use half of this reserve for any
+ * that hold little memory (`MemoryRequest.isLightUser`) may use half of this reserve for any
  * request.
  */
 const ESSENTIAL_RESERVE_FRACTION = 1 / 16;
@@ -135,21 +135,19 @@ export function canGrant(
   }
   const reserveBytes = ESSENTIAL_RESERVE_FRACTION * capacityBytes;
   if (request.otherUploadsBytes === 0) {
-    // The user has no other upload in progress, but some uploads may be waiting with their first
-    // bytes buffered. Buffered bytes normally increase the required margin, and are freed only
-    // after their upload is granted memory. Ignore them here, or the waiting uploads could block
-    // each other forever.
-    const waivedBytes = (accountUsage.requests + userUsage.requests) / 4;
-    if (freeBytes - bytes >= marginBytes - waivedBytes + reserveBytes) return true;
+    // No other upload of this user has been granted memory yet, but some may be waiting with their
+    // first bytes buffered. Buffered bytes normally increase the required margin, and are freed
+    // only after their upload is granted memory. Ignore them here, or the waiting uploads could
+    // block each other forever.
+    const marginForBufferedBytes = (accountUsage.requests + userUsage.requests) / 4;
+    if (freeBytes - bytes >= marginBytes - marginForBufferedBytes + reserveBytes) return true;
   } else if (
     request.otherUploadsBytes !== null &&
     request.otherUploadsBytes + bytes > UPLOAD_FRACTION * capacityBytes
   ) {
     return false;
   }
-  return (
-    freeBytes - bytes >= (request.userHoldsLittle ? reserveBytes / 2 : marginBytes + reserveBytes)
-  );
+  return freeBytes - bytes >= (request.isLightUser ? reserveBytes / 2 : marginBytes + reserveBytes);
 }
 
 /**

@@ -8,7 +8,7 @@ import { ConfigError } from "./config-error.ts";
 import type { Environment } from "./environment.ts";
 import { readEnvironment, variableName } from "./environment.ts";
 import type { NodeConfig, RawSettings } from "./node-config.ts";
-import { MISSING_PROBLEM, parseNodeConfig } from "./node-config.ts";
+import { MISSING_SETTING_TEXT, parseNodeConfig } from "./node-config.ts";
 import { TLS_FILE_SETTINGS } from "./security-config.ts";
 import { SETTINGS } from "./settings.ts";
 
@@ -72,7 +72,7 @@ export function readCommandLine(
     ...(file.fault === null ? [] : [file.fault]),
     // If the file could not be read, do not report missing settings: they may be in that file.
     ...collectFaults(overrides, file.settings).filter(
-      ({ problem }) => file.fault === null || problem !== MISSING_PROBLEM,
+      ({ problem }) => file.fault === null || problem !== MISSING_SETTING_TEXT,
     ),
   ].map((fault) =>
     isSetByEnvironment(fault.key) ? { ...fault, key: variableName(fault.key) } : fault,

@@ -46,8 +46,8 @@ export function readEnvironment(environment: Environment): {
   const settings: Record<string, unknown> = {};
   const faults: ConfigFault[] = [];
   for (const [variable, text = ""] of Object.entries(environment)) {
-    const isOurs = variable.startsWith(PREFIX) || variable === HOLD_UPGRADES_VARIABLE;
-    if (!isOurs || text.trim() === "") continue;
+    const isQuorateVariable = variable.startsWith(PREFIX) || variable === HOLD_UPGRADES_VARIABLE;
+    if (!isQuorateVariable || text.trim() === "") continue;
     const key = variable
       .slice(variable.indexOf("_") + 1)
       .toLowerCase()

@@ -5,7 +5,11 @@ import { ConfigError } from "./config-error.ts";
 import { checkEtcdSettings } from "./etcd-config.ts";
 import { defaultQuotaFor } from "./memory-quota.ts";
 import { show } from "./parsed.ts";
-import { securityFaults, buildSecurityConfig, isSecurityConfig } from "./security-config.ts";
+import {
+  findTlsSettingProblems,
+  buildSecurityConfig,
+  isSecurityConfig,
+} from "./security-config.ts";
 import type { SettingValues, NodeConfig } from "./settings.ts";
 import { findSimilarSetting, SETTINGS, findSetting, withDefaults } from "./settings.ts";
 import { ownAddressIn, checkStartMode } from "./start-mode.ts";
@@ -18,7 +22,7 @@ export type { NodeConfig } from "./settings.ts";
 export type RawSettings = Readonly<Record<string, unknown>>;
 
 /** The problem that is reported for a missing required setting. */
-export const MISSING_PROBLEM = "is missing";
+export const MISSING_SETTING_TEXT = "is missing";
 
 const REQUIRED_SETTINGS = ["name", "data-dir", "cluster-id", "initial-cluster"];
 
@@ -47,12 +51,12 @@ export function parseNodeConfig(
     if (isOptional || Object.hasOwn(raw, key)) continue;
     faults.push({
       key,
-      problem: MISSING_PROBLEM,
+      problem: MISSING_SETTING_TEXT,
       remedy: `--${key} ${placeholder ?? ""}: ${description}`,
     });
   }
   faults.push(...timingFaults(values), ...checkStartMode(values));
-  faults.push(...securityFaults(raw), ...checkEtcdSettings(raw));
+  faults.push(...findTlsSettingProblems(raw), ...checkEtcdSettings(raw));
   if (faults.length > 0) throw new ConfigError(faults);
   return buildNodeConfig(values, memoryLimitBytes);
 }

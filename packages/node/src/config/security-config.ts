@@ -78,7 +78,7 @@ export function parseTlsNames(raw: unknown): Parsed<readonly string[]> {
 }
 
 /** Reports invalid combinations of TLS settings. `raw` has every setting, valid or not. */
-export function securityFaults(raw: Readonly<Record<string, unknown>>): ConfigFault[] {
+export function findTlsSettingProblems(raw: Readonly<Record<string, unknown>>): ConfigFault[] {
   const has = (key: string): boolean => Object.hasOwn(raw, key);
   const givenExternalCaSettings = EXTERNAL_CA_SETTINGS.filter(has);
   if (has("cluster-key")) {

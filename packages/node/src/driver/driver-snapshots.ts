@@ -202,7 +202,7 @@ export class DriverSnapshots {
     this.#sender.peerDown(peer);
   }
 
-  applied(entry: LogEntry): void {
+  onEntryApplied(entry: LogEntry): void {
     this.#taker.onEntryApplied(entry);
   }
 

@@ -35,7 +35,7 @@ export class EntryApplier<Result> {
    * True while a snapshot is being installed. The state machine may be half loaded, so all reads
    * must wait, even those whose read index has been applied.
    */
-  #awaitsSnapshot = false;
+  #isInstallingSnapshot = false;
 
   /** @param lastApplied the index that the state machine has reached, or is about to be restored to. */
   constructor(options: EntryApplierOptions<Result>, lastApplied: LogIndex) {
@@ -75,9 +75,9 @@ export class EntryApplier<Result> {
   }
 
   /** A snapshot up to `index` will replace the state and the entries that were not applied yet. */
-  supersededBySnapshot(index: LogIndex, leaderId: NodeId | null): void {
+  onSnapshotInstallStarted(index: LogIndex, leaderId: NodeId | null): void {
     this.#backlog = NO_ENTRIES;
-    this.#awaitsSnapshot = true;
+    this.#isInstallingSnapshot = true;
     this.#options.proposals.onSnapshotInstalled(index, leaderId);
     this.#options.memberChanges.onSnapshotInstalled(index, leaderId);
   }
@@ -85,13 +85,13 @@ export class EntryApplier<Result> {
   /** The state machine has been restored to `index`. */
   onRestored(index: LogIndex): void {
     this.#lastApplied = index;
-    this.#awaitsSnapshot = false;
+    this.#isInstallingSnapshot = false;
     this.answerReads();
   }
 
   /** Resolves the reads whose read index has been applied. */
   answerReads(): void {
-    if (!this.#awaitsSnapshot) this.#options.reads.resolveUpTo(this.#lastApplied);
+    if (!this.#isInstallingSnapshot) this.#options.reads.resolveUpTo(this.#lastApplied);
   }
 
   #apply(entry: LogEntry, leaderId: NodeId | null): void {

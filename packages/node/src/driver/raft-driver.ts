@@ -78,7 +78,7 @@ export class RaftDriver<Result> {
   #deferredMessages: DeferredEnvelope[] = [];
   #durableBatchSequence = 0;
   #persistInFlight = false;
-  readonly #queuedProposers: (() => void)[] = [];
+  readonly #queuedProposeCallbacks: (() => void)[] = [];
   #stopPromise: Promise<void> | null = null;
   #onIdle: (() => void) | null = null;
 
@@ -103,7 +103,7 @@ export class RaftDriver<Result> {
         proposals: this.#proposals,
         memberChanges: this.#memberChanges,
         reads: this.#reads,
-        onApplied: (entry) => this.#snapshots.applied(entry),
+        onApplied: (entry) => this.#snapshots.onEntryApplied(entry),
       },
       storage.recovered.snapshot.lastIncludedIndex,
     );
@@ -120,7 +120,7 @@ export class RaftDriver<Result> {
         return role === "leader" ? null : electionTicksLeft;
       },
       tick: () => this.#tick(),
-      quietTickReceiver: {
+      quietTickHooks: {
         // An idle node skips "quiet" ticks, which would only advance its timers. With
         // `plainElections`, a setting for teaching Raft, no tick is skipped: the election timer is
         // on screen, and would appear frozen.
@@ -182,7 +182,7 @@ export class RaftDriver<Result> {
     this.#stopping = true;
     this.#ticks.stop();
     this.#snapshots.stop();
-    this.#runQueuedProposers();
+    this.#runProposeCallbacks();
     const { leaderId } = this.#core.view();
     this.#proposals.stop(leaderId);
     this.#memberChanges.stop(leaderId);
@@ -252,9 +252,9 @@ export class RaftDriver<Result> {
    * (docs/internals/decisions/0011-changes-share-an-entry.md).
    */
   beforeNextBatch(propose: () => void): void {
-    this.#queuedProposers.push(propose);
+    this.#queuedProposeCallbacks.push(propose);
     this.#scheduleStep();
-    if (!this.#stepScheduled) this.#runQueuedProposers();
+    if (!this.#stepScheduled) this.#runProposeCallbacks();
   }
 
   /**
@@ -480,7 +480,7 @@ export class RaftDriver<Result> {
   }
 
   #tick(): void {
-    this.#runQueuedProposers();
+    this.#runProposeCallbacks();
     const nowMs = this.#clock.nowMs();
     this.#tickCount++;
     this.#slowLinks.beforeTick(this.#lastView);
@@ -547,7 +547,7 @@ export class RaftDriver<Result> {
       this.#ticks.wake();
       // Run the queued callbacks while `#stepScheduled` is still true. This step will handle their
       // proposals, so they need not schedule another step.
-      if (!this.#isDiskBusy()) this.#runQueuedProposers();
+      if (!this.#isDiskBusy()) this.#runProposeCallbacks();
       this.#stepScheduled = false;
       if (!this.#stopping) this.#step();
       this.#ticks.sleep();
@@ -559,8 +559,8 @@ export class RaftDriver<Result> {
     return this.#persistInFlight && this.#core.commitIndex < this.#core.lastLogIndex;
   }
 
-  #runQueuedProposers(): void {
-    while (this.#queuedProposers.length > 0) this.#queuedProposers.shift()?.();
+  #runProposeCallbacks(): void {
+    while (this.#queuedProposeCallbacks.length > 0) this.#queuedProposeCallbacks.shift()?.();
   }
 
   #step(): void {
@@ -582,7 +582,7 @@ export class RaftDriver<Result> {
     if (output.persist !== null) this.#persist(output.persist);
     this.#publishView(view);
     if (output.installed !== null) {
-      this.#applier.supersededBySnapshot(output.installed.lastIncludedIndex, view.leaderId);
+      this.#applier.onSnapshotInstallStarted(output.installed.lastIncludedIndex, view.leaderId);
     }
     this.#snapshots.handleOutput(output, view);
     this.#apply(output.committedEntries, view.leaderId);

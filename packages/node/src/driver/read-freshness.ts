@@ -28,7 +28,7 @@ interface Dependencies {
  */
 export class ReadFreshness {
   readonly #node: Dependencies;
-  #lastKnownFreshMs: number | null = null;
+  #lastKnownFreshAtMs: number | null = null;
   /**
    * The oldest commit index from the leader that this node has not applied yet, and when it
    * arrived.
@@ -70,7 +70,7 @@ export class ReadFreshness {
       if (kind !== "ready" || nowMs < (this.#stall?.detectedMs ?? 0)) return;
       this.#stall = null;
       this.#readIndexRequestedMs = null;
-      this.#lastKnownFreshMs = Math.max(this.#lastKnownFreshMs ?? nowMs, nowMs);
+      this.#lastKnownFreshAtMs = Math.max(this.#lastKnownFreshAtMs ?? nowMs, nowMs);
     });
   }
 
@@ -85,14 +85,14 @@ export class ReadFreshness {
       this.#markStall(previousContactMs, atMs);
     }
     if (this.#stall !== null) return;
-    if (lastApplied >= message.leaderCommit) this.#lastKnownFreshMs = atMs;
+    if (lastApplied >= message.leaderCommit) this.#lastKnownFreshAtMs = atMs;
     else this.#unappliedCommit ??= { index: message.leaderCommit, atMs };
   }
 
   /** Call when the state machine has advanced to `lastApplied`. */
   onApplied(lastApplied: LogIndex): void {
     if (this.#unappliedCommit === null || lastApplied < this.#unappliedCommit.index) return;
-    this.#lastKnownFreshMs = Math.max(this.#lastKnownFreshMs ?? 0, this.#unappliedCommit.atMs);
+    this.#lastKnownFreshAtMs = Math.max(this.#lastKnownFreshAtMs ?? 0, this.#unappliedCommit.atMs);
     this.#unappliedCommit = null;
   }
 
@@ -104,8 +104,8 @@ export class ReadFreshness {
     if (isCaughtUpLeader && view.confirmedRound > 0) {
       return Math.ceil(nowMs - (this.#stall?.sinceMs ?? nowMs) + electionTimeoutMs);
     }
-    if (this.#lastKnownFreshMs === null) return UNKNOWN_AGE_MS;
-    return Math.ceil(nowMs - this.#lastKnownFreshMs + electionTimeoutMs);
+    if (this.#lastKnownFreshAtMs === null) return UNKNOWN_AGE_MS;
+    return Math.ceil(nowMs - this.#lastKnownFreshAtMs + electionTimeoutMs);
   }
 
   /**

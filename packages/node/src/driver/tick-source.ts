@@ -17,14 +17,14 @@ export interface TickSourceOptions {
    * Lets the timer sleep through quiet ticks: those that would only advance counters, and trigger
    * no heartbeat or timeout. If absent, the timer fires for every tick.
    */
-  readonly quietTickReceiver?: QuietTickReceiver;
+  readonly quietTickHooks?: QuietTickHooks;
 }
 
 /**
  * Tells a {@link TickSource} how many ticks it may skip, and is told afterwards how many it
  * skipped.
  */
-export interface QuietTickReceiver {
+export interface QuietTickHooks {
   /**
    * How many of the next ticks would only advance counters. An input to the Raft core, such as a
    * message or a proposal, invalidates the answer.
@@ -55,7 +55,7 @@ export class TickSource {
    * tick is known not to be quiet, until that tick is delivered. This spares a busy node from
    * calling `quietTicks` after every input.
    */
-  #maySleep = false;
+  #maySkipTicks = false;
 
   constructor(options: TickSourceOptions) {
     this.#options = options;
@@ -72,7 +72,7 @@ export class TickSource {
     this.#timer?.cancel();
     this.#timer = null;
     this.#ticksToSkip = 0;
-    this.#maySleep = false;
+    this.#maySkipTicks = false;
   }
 
   /**
@@ -85,18 +85,18 @@ export class TickSource {
     const count = Math.min(this.#dueTicks(), this.#ticksToSkip);
     this.#ticksToSkip = 0;
     this.#nextTickMs += count * this.#options.intervalMs;
-    if (count > 0) this.#options.quietTickReceiver?.onSkipped(count);
+    if (count > 0) this.#options.quietTickHooks?.onSkipped(count);
     return true;
   }
 
   /** Call after inputs have been processed: sets the timer to the next tick that is not quiet. */
   sleep(): void {
-    if (!this.#maySleep) return;
+    if (!this.#maySkipTicks) return;
     // Ticks that are overdue after a stall never count as quiet, so that `burstMaxTicks` applies to
     // them.
     const isLate = this.#dueTicks() > 0;
-    this.#ticksToSkip = isLate ? 0 : (this.#options.quietTickReceiver?.quietTicks() ?? 0);
-    this.#maySleep = this.#ticksToSkip > 0;
+    this.#ticksToSkip = isLate ? 0 : (this.#options.quietTickHooks?.quietTicks() ?? 0);
+    this.#maySkipTicks = this.#ticksToSkip > 0;
     const hasWakeTimeChanged =
       Math.abs(this.#plannedWakeMs - this.#timerDueMs) > this.#options.intervalMs / 2;
     if (isLate || hasWakeTimeChanged) this.#setTimer();
@@ -115,7 +115,7 @@ export class TickSource {
 
   #fire(): void {
     const { clock } = this.#options;
-    this.#maySleep = false;
+    this.#maySkipTicks = false;
     this.wake();
     const due = this.#dueTicks();
     if (due === 0) {
@@ -141,8 +141,8 @@ export class TickSource {
     const count = Math.min(due, burstMaxTicks);
     for (let delivered = 0; delivered < count && this.#timer !== null; delivered++) tick();
     if (this.#timer === null) return;
-    this.#ticksToSkip = this.#options.quietTickReceiver?.quietTicks() ?? 0;
-    this.#maySleep = this.#ticksToSkip > 0;
+    this.#ticksToSkip = this.#options.quietTickHooks?.quietTicks() ?? 0;
+    this.#maySkipTicks = this.#ticksToSkip > 0;
     this.#setTimer();
   }
 

@@ -43,7 +43,7 @@ const CLUSTER_MISTAKEN_NAMES: MistakenNames = {
 const WARN_ONLY_SETTINGS: ReadonlySet<string> = new Set(["log-level", "log-file", "listen", "app"]);
 
 /** Settings that `startCluster` chooses itself for each node. */
-const SETTINGS_CHOSEN_BY_CLUSTER = ["name", "data-dir", "initial-cluster"];
+const SETTINGS_CHOSEN_BY_START_CLUSTER = ["name", "data-dir", "initial-cluster"];
 
 /**
  * Validates the options of `startNode`.
@@ -103,7 +103,7 @@ export function checkClusterOptions(options: unknown): void {
     faults.push({ key: "application", problem, remedy });
   }
   const givenNames = [...Object.keys(fields), ...Object.keys(settingsOf(fields))];
-  for (const key of givenNames.filter((name) => isChosenByCluster(name, fields))) {
+  for (const key of givenNames.filter((name) => isChosenByStartCluster(name, fields))) {
     const problem = "has no effect, because startCluster chooses names, ports and directories";
     faults.push({ key, problem, remedy: "startNode, which takes all three" });
   }
@@ -127,8 +127,10 @@ function checkRestoreFrom(fields: Fields): ConfigFault[] {
     }));
 }
 
-function isChosenByCluster(name: string, fields: Fields): boolean {
-  if (Object.hasOwn(settingsOf(fields), name)) return SETTINGS_CHOSEN_BY_CLUSTER.includes(name);
+function isChosenByStartCluster(name: string, fields: Fields): boolean {
+  if (Object.hasOwn(settingsOf(fields), name)) {
+    return SETTINGS_CHOSEN_BY_START_CLUSTER.includes(name);
+  }
   return ["datadir", "datadirectory", "baseport", "ports"].includes(normalizeName(name));
 }
 
@@ -160,7 +162,7 @@ function checkForIgnoredOptions(
       return fields[option] === undefined ? [{ key, problem, remedy: option }] : [];
     }
     const setting = findSimilarSetting(key);
-    if (setting === undefined || SETTINGS_CHOSEN_BY_CLUSTER.includes(setting)) return [];
+    if (setting === undefined || SETTINGS_CHOSEN_BY_START_CLUSTER.includes(setting)) return [];
     if (Object.hasOwn(settingsOf(fields), setting)) return [];
     if (setting === "app" && typeof fields[key] !== "string") return [];
     const remedy = `settings: { "${setting}": ${show(fields[key])} }`;

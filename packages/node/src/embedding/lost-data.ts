@@ -76,11 +76,11 @@ async function findMembersWithOrigin(config: NodeConfig, dialer: Dialer): Promis
   return hellos.flatMap((hello) => (hello?.origin === undefined ? [] : [hello.from]));
 }
 
-function lostDataError({ dataDirectory, nodeId }: NodeConfig, verb: string): StorageError {
+function lostDataError({ dataDirectory, nodeId }: NodeConfig, problem: string): StorageError {
   return new StorageError({
     code: "notBootstrapped",
     subject: dataDirectory,
-    verb,
+    verb: problem,
     remedy:
       `If ${nodeId} is new, start it with join: true. If its data is lost, start a node with a new ` +
       `id and join: true, then run: quorate member replace ${nodeId} NEW-ID HOST:PORT`,

@@ -52,27 +52,29 @@ async function startEmbedded(options: ClusterOptions, portClaim: PortClaim): Pro
     ports.map((port, offset) => [`n${offset + 1}`, `127.0.0.1:${port}`]),
   );
   const startResults = await Promise.allSettled(
-    Object.keys(members).map(async (id, at) =>
+    Object.keys(members).map(async (id, nodeIndex) =>
       startNode({
         id,
         members,
         dataDirectory: join(folder, id),
         ...(typeof clusterId === "string" ? { clusterId } : {}),
         ...(settings === undefined ? {} : { settings }),
-        ...(options.etcd === true ? { etcdListen: etcdPorts[at] ?? 0 } : {}),
+        ...(options.etcd === true ? { etcdListen: etcdPorts[nodeIndex] ?? 0 } : {}),
         ...(restoreFrom === undefined ? {} : { restoreFrom }),
         ...(onFailure === undefined ? {} : { onFailure }),
         ...(application === undefined ? {} : { application: application() }),
       }),
     ),
   );
-  const nodes = startResults.flatMap((one) => (one.status === "fulfilled" ? [one.value] : []));
+  const nodes = startResults.flatMap((result) =>
+    result.status === "fulfilled" ? [result.value] : [],
+  );
   const stop = async (): Promise<void> => {
     await Promise.all(nodes.map((node) => node.stop()));
     portClaim.release();
     await rm(folder, { recursive: true, force: true });
   };
-  const failure = startResults.find((one) => one.status === "rejected");
+  const failure = startResults.find((result) => result.status === "rejected");
   const [firstNode] = nodes;
   if (failure !== undefined || firstNode === undefined) {
     await stop();

@@ -190,10 +190,10 @@ export class InjectedFaults {
 
   #updateTransportFaults(): void {
     const linksWithRules = this.#linkRules.map(linkKey);
-    const aimedLinkFaults = this.activeFaults.filter((fault) => fault.kind === "link");
+    const individualLinkFaults = this.activeFaults.filter((fault) => fault.kind === "link");
     this.#options.transport.setFaults([
       ...this.#linkRules,
-      ...aimedLinkFaults.filter((fault) => !linksWithRules.includes(linkKey(fault))),
+      ...individualLinkFaults.filter((fault) => !linksWithRules.includes(linkKey(fault))),
     ]);
   }
 

@@ -75,7 +75,7 @@ export function assembleWaitingNode(options: WaitingNodeOptions): AssembledWaiti
   const { identity, clock, security, initialCluster } = options;
   const node = new WaitingNode({
     ...options,
-    ...joinDependencies(options),
+    ...createJoinDependencies(options),
     name: options.nodeId,
     hasCertificate: security.hasCertificate,
   });
@@ -114,10 +114,10 @@ export function assembleWaitingNode(options: WaitingNodeOptions): AssembledWaiti
 export function assembleJoiner(
   options: AutoJoinOptions & { readonly staysLearner: boolean; readonly status: () => NodeStatus },
 ): Joiner {
-  return new Joiner({ ...options, ...joinDependencies(options) });
+  return new Joiner({ ...options, ...createJoinDependencies(options) });
 }
 
-function joinDependencies(options: AutoJoinOptions): {
+function createJoinDependencies(options: AutoJoinOptions): {
   search: ClusterSearch;
   mayReplaceMember: boolean;
 } {

@@ -75,19 +75,19 @@ export function withReservation(
  * without data, so n2 can never fulfil the latest reservation. This node can then safely join the
  * older reservation's cluster.
  */
-export function findStartedReservation(
+export function findBootstrappedReservation(
   accepted: readonly Reservation[],
   members: readonly SurveyedNode[],
 ): Reservation | null {
   const [latest] = accepted;
-  const startedReservation = accepted.find((reservation) =>
+  const bootstrappedReservation = accepted.find((reservation) =>
     members.some(
       ({ hello, status: { nodeId: id, incarnation } }) =>
         hello.origin === originOf(reservation) &&
         (reservation === latest || includesFounder(latest?.founders ?? [], { id, incarnation })),
     ),
   );
-  return startedReservation ?? null;
+  return bootstrappedReservation ?? null;
 }
 
 /**

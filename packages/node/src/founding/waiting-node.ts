@@ -19,7 +19,7 @@ import type { ClusterSearch, SurveyResult } from "./cluster-search.ts";
 import {
   includesFounder,
   isSameReservation,
-  findStartedReservation,
+  findBootstrappedReservation,
   checkReservation,
   withReservation,
 } from "./reservations.ts";
@@ -332,7 +332,7 @@ export class WaitingNode {
     const membersListingThisNode = survey.members.filter(({ status }) =>
       status.members.some(({ id }) => id === name),
     );
-    const plan = findStartedReservation(reservations, membersListingThisNode);
+    const plan = findBootstrappedReservation(reservations, membersListingThisNode);
     if (plan !== null && this.#createCluster(plan)) return;
     if (this.#options.sealedNode !== undefined) this.#setWaitReason("init", this.status.text);
     else if (survey.members.length > 0) await this.#join(survey);

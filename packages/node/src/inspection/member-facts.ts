@@ -98,7 +98,7 @@ function logFacts({ snapshot, beforeFirst, last, hardState, voteFloor }: StoredL
   const commitIndex = Math.max(hardState.commitIndex, lastIncluded.index);
   const entries = last.index - beforeFirst.index;
   const entriesAfterCommit = last.index - commitIndex;
-  const voteFloorNote =
+  const damageNote =
     voteFloor === null ? "" : `; before it was damaged, up to ${entryIdText(voteFloor)}`;
   return [
     {
@@ -110,7 +110,7 @@ function logFacts({ snapshot, beforeFirst, last, hardState, voteFloor }: StoredL
       label: "log",
       text:
         (entries === 0 ? "empty" : `from entry ${beforeFirst.index + 1} to ${entryIdText(last)}`) +
-        voteFloorNote,
+        damageNote,
       fields: {
         entries,
         lastEntry: entryIdFields(last),

@@ -127,10 +127,10 @@ function listFiles(path: string): DirectoryFile[] {
   }
 }
 
-export function notADataDirectory(path: string, verb: string): StorageError {
+export function notADataDirectory(path: string, problem: string): StorageError {
   const dataSubfolder = join(path, "data");
   const remedy = fs.existsSync(dataSubfolder)
     ? `The data directory may be ${dataSubfolder}`
     : "Give the node's data-dir, and check that its disk is mounted";
-  return new StorageError({ code: "notBootstrapped", subject: path, verb, remedy });
+  return new StorageError({ code: "notBootstrapped", subject: path, verb: problem, remedy });
 }

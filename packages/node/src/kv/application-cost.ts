@@ -47,7 +47,7 @@ export class ApplicationCost {
   #peakReplyBytes = 0;
   #lastHashDurationMs = 0;
   /** Rate limiter state: the time at which each of the two hashing budgets will be full again. */
-  readonly #refilledAtMs = { check: -Infinity, status: -Infinity };
+  readonly #budgetFullAtMs = { check: -Infinity, status: -Infinity };
 
   /** Without a clock, all durations are measured as zero. */
   constructor(clock: Stopwatch = { nowMs: () => 0 }) {
@@ -106,12 +106,12 @@ export class ApplicationCost {
     const beganMs = this.#clock.nowMs();
     const [timeFraction, refilledAtMs] = [
       HASH_TIME_FRACTIONS[purpose],
-      Math.max(beganMs, this.#refilledAtMs[purpose]),
+      Math.max(beganMs, this.#budgetFullAtMs[purpose]),
     ];
     if ((refilledAtMs - beganMs) * timeFraction > HASH_BURST_MS) return null;
     const value = hash();
     this.#lastHashDurationMs = this.#clock.nowMs() - beganMs;
-    this.#refilledAtMs[purpose] = refilledAtMs + this.#lastHashDurationMs / timeFraction;
+    this.#budgetFullAtMs[purpose] = refilledAtMs + this.#lastHashDurationMs / timeFraction;
     this.work += workOfMs(this.#lastHashDurationMs);
     return value;
   }

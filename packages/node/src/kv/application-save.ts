@@ -107,7 +107,7 @@ export class ApplicationSave implements SavedChunks {
       this.#batchBuffer = new Uint8Array(2 * Math.min(this.#batchBytes, BATCH_MAX_BYTES));
     }
     this.#batchBytes = 0;
-    const slice = new TimeSlice(clock);
+    const timeSlice = new TimeSlice(clock);
     const [stopAtTotalBytes, deadlineMs] = [
       this.#totalBytes + BATCH_MAX_BYTES,
       clock.nowMs() + BATCH_MAX_MS,
@@ -115,7 +115,7 @@ export class ApplicationSave implements SavedChunks {
     await this.#pendingChunk;
     for (let count = 0; count < BATCH_MAX_CHUNKS && this.#state === "open"; count++) {
       await (this.#pendingChunk = this.#pullChunk());
-      await slice.yieldIfExpired();
+      await timeSlice.yieldIfExpired();
       if (this.#totalBytes >= stopAtTotalBytes || clock.nowMs() >= deadlineMs) break;
     }
     this.#pendingBatch = null;

@@ -39,9 +39,14 @@ export class ChangeHistory {
       return revisionCompactedRefusal(versions, cursor.revision);
     }
     const lister = new ChangeLister(versions, selection, revision);
-    const rest = isOldestFirst ? lister.listOldestFirst() : lister.listNewestFirst();
+    const nextCursor = isOldestFirst ? lister.listOldestFirst() : lister.listNewestFirst();
     const changes = lister.selectedVersions.map((version) => this.#readChange(version));
-    return { revision, compactRevision: Math.max(0, versions.compactRevision), changes, rest };
+    return {
+      revision,
+      compactRevision: Math.max(0, versions.compactRevision),
+      changes,
+      rest: nextCursor,
+    };
   }
 
   /** The timestamp of the oldest revision that can still be read, in ms since 1970. Null if unknown. */
@@ -102,11 +107,11 @@ export class ChangeHistory {
     return timeOf(versions.fieldsOf(versions.changes.versionAt(position)));
   }
 
-  #readChange(version: number): RecordedChange {
+  #readChange(versionId: number): RecordedChange {
     const { versions, authors } = this.#state;
-    const fields = versions.fieldsOf(version);
+    const fields = versions.fieldsOf(versionId);
     const user = authors.nameOf(authorOf(fields));
-    return { kv: versions.recordOf(version), timeMs: timeOf(fields), user };
+    return { kv: versions.recordOf(versionId), timeMs: timeOf(fields), user };
   }
 }
 

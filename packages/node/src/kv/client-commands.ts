@@ -11,7 +11,7 @@ import type {
   ClientCommand,
   CommandEnvelope,
   KeyChange,
-  ListedChange,
+  BatchableChange,
   SessionCommand,
   StoreChange,
 } from "./commands/kv-command.ts";
@@ -70,7 +70,7 @@ export class ClientCommands {
    * Applies a batch of changes, but stops once the store has reached `stopAtRevision`. A batch
    * cannot alter users or roles, so each principal's rights are resolved only once.
    */
-  applyAll(changes: readonly ListedChange[], stopAtRevision: number): KvResult {
+  applyAll(changes: readonly BatchableChange[], stopAtRevision: number): KvResult {
     const rightsByPrincipal = new Map<Principal | null, Rights | null>();
     const results: KvResult[] = [];
     let previousPrincipal: Principal | null = null;

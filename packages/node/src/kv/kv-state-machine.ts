@@ -38,7 +38,7 @@ import { RangeView, type ViewListener } from "./mvcc/range-view.ts";
 import { checkRevision } from "./mvcc/revision-check.ts";
 import { ReplySizeEstimator } from "./reply-size.ts";
 import { KvSnapshotError } from "./encoding/snapshot-error.ts";
-import { SplitWork } from "./split-work.ts";
+import { IncrementalApplier } from "./incremental-applier.ts";
 import { WorkEstimate } from "./work-estimate.ts";
 import { keysInOrder } from "./mvcc/sort-versions.ts";
 import type { OldVersions } from "./mvcc/version-store.ts";
@@ -93,7 +93,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
   readonly #createClientCommands = (entry: LogEntry): ClientCommands =>
     new ClientCommands(this.#state, entry, this.#requireApplication);
   /** Spreads the work of a large entry over several event loop iterations. */
-  #splitWork = new SplitWork(this.#state, this.#createClientCommands);
+  #splitWork = new IncrementalApplier(this.#state, this.#createClientCommands);
   #isSnapshotOpen = false;
   #isLoading = false;
   /**
@@ -200,10 +200,10 @@ export class KvStateMachine implements StateMachine<KvResult> {
   /**
    * Does a bounded part of the work of applying `entry`, ahead of {@link apply}. Returns true if
    * there may be more.
-   * @param partWork The work budget of one call. Tests pass a small one to reach every yield point.
+   * @param workBudget The work budget of one call. Tests pass a small one to reach every yield point.
    */
-  prepare(entry: LogEntry, partWork?: number): boolean {
-    return this.#splitWork.prepare(entry, this.#retainChangesFrom, partWork);
+  prepare(entry: LogEntry, workBudget?: number): boolean {
+    return this.#splitWork.prepare(entry, this.#retainChangesFrom, workBudget);
   }
 
   /** Whether {@link prepare} has applied part of an entry. No snapshot may begin then. */
@@ -298,7 +298,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
       reportUnreferenced(this.#state.versions.reservedBytes);
       this.#state.versions.pins.invalidateAllReaders();
       this.#state = state;
-      this.#splitWork = new SplitWork(state, this.#createClientCommands);
+      this.#splitWork = new IncrementalApplier(state, this.#createClientCommands);
       this.#lastCheck = null;
       this.#retainChangesFrom = Infinity;
     };
@@ -564,7 +564,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
    * sessions.
    */
   get extraReplies(): number {
-    return this.#state.sessions.excessReplyCount;
+    return this.#state.sessions.excessResponseCount;
   }
 
   /** The size of the application's replies that are remembered for retries. */

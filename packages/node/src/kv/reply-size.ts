@@ -48,11 +48,11 @@ export class ReplySizeEstimator {
     const { sortOrder, sortTarget, minModRevision, maxModRevision, limit } = selection;
     const revisionFiltersSum =
       minModRevision + maxModRevision + selection.minCreateRevision + selection.maxCreateRevision;
-    const stopsAtLimit =
+    const canStopScanAtLimit =
       sortOrder !== "descend" && sortTarget === "key" && revisionFiltersSum === 0;
     const bytes = this.#estimateByScanning(
       selection,
-      stopsAtLimit ? selection : { ...selection, limit: 0 },
+      canStopScanAtLimit ? selection : { ...selection, limit: 0 },
     );
     const recordMaxBytes =
       REPLY_RECORD_OVERHEAD_BYTES + KEY_MAX_BYTES + (selection.keysOnly ? 0 : VALUE_MAX_BYTES);

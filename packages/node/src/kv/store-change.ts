@@ -135,11 +135,10 @@ export function replyToDuplicate(
 function applyKeyChange(state: KvState, command: KeyChange, at: EntryId): ChangeResult {
   const { versions } = state;
   const { key, ifRevision = null } = command;
-  const currentVersion =
-    ifRevision === null && command.kind === "put" ? NO_SLOT : versions.find(key);
+  const currentSlot = ifRevision === null && command.kind === "put" ? NO_SLOT : versions.find(key);
   if (ifRevision !== null) {
     const currentRevision =
-      currentVersion === NO_SLOT ? 0 : versions.fieldsOf(currentVersion).modRevision;
+      currentSlot === NO_SLOT ? 0 : versions.fieldsOf(currentSlot).modRevision;
     if (currentRevision !== ifRevision) {
       return { kind: "conditionFailed", revision: state.revision, currentRevision, at };
     }
@@ -150,10 +149,10 @@ function applyKeyChange(state: KvState, command: KeyChange, at: EntryId): Change
     const created = state.put(key, command.value, { revision, sub: 0, lease: null });
     return { kind: "put", revision, created, at };
   }
-  const deleted = currentVersion !== NO_SLOT;
+  const deleted = currentSlot !== NO_SLOT;
   if (deleted) {
     state.revision += 1;
-    state.delete(currentVersion, { revision: state.revision, sub: 0 });
+    state.delete(currentSlot, { revision: state.revision, sub: 0 });
   }
   return { kind: "deleted", revision: state.revision, deleted, at };
 }

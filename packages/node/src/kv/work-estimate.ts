@@ -29,15 +29,15 @@ const WORK_PER_STEP = 100;
  */
 const WORK_PER_SCANNED_KEY = 10;
 const WORK_PER_KEY_DELETION = 60;
-const COMPARED_BYTES_PER_WORK = 512;
+const COMPARED_BYTES_PER_WORK_UNIT = 512;
 /**
  * Bytes per work unit for a put with `ignoreValue`, which copies the current value. The copy is
  * deliberately estimated at 20 times its real cost, because it runs while the store is being
  * changed, when the node cannot yield to the event loop.
  */
-const COPIED_BYTES_PER_WORK = 4;
+const COPIED_BYTES_PER_WORK_UNIT = 4;
 
-const ONE_KEY_EXTENT: RangeSizeBounds = { leaves: 0, slotCount: 1, liveKeyCount: 1 };
+const SINGLE_KEY_SIZE_BOUNDS: RangeSizeBounds = { leaves: 0, slotCount: 1, liveKeyCount: 1 };
 const ALL_KEYS: KeyRange = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 
 /**
@@ -100,9 +100,9 @@ export class WorkEstimate {
    */
   get exemptWork(): number {
     if (this.#unlimitedScanWork === 0) return 0;
-    const storeExtent = this.#extentOf(ALL_KEYS);
+    const storeSizeBounds = this.#sizeBoundsOf(ALL_KEYS);
     const scanWork =
-      UNCHARGED_FULL_SCANS * this.#costOfScan(storeExtent, this.#revision, Infinity).work;
+      UNCHARGED_FULL_SCANS * this.#costOfScan(storeSizeBounds, this.#revision, Infinity).work;
     return this.#deleteWork + Math.min(this.#unlimitedScanWork, scanWork);
   }
 
@@ -136,10 +136,10 @@ export class WorkEstimate {
   }
 
   #costOfCompare(compare: Compare): number {
-    const extent = this.#extentOf(compare);
-    const bytes = compare.target === "value" ? extent.slotCount * compare.operand.length : 0;
-    const compareWork = Math.min(bytes, this.#storedBytes) / COMPARED_BYTES_PER_WORK;
-    return this.#costOfCompareOrDeleteScan(compare, extent) + compareWork;
+    const sizeBounds = this.#sizeBoundsOf(compare);
+    const bytes = compare.target === "value" ? sizeBounds.slotCount * compare.operand.length : 0;
+    const compareWork = Math.min(bytes, this.#storedBytes) / COMPARED_BYTES_PER_WORK_UNIT;
+    return this.#costOfCompareOrDeleteScan(compare, sizeBounds) + compareWork;
   }
 
   #costOfPut({ key, value, ignoreValue }: Extract<Operation, { kind: "put" }>): number {
@@ -148,24 +148,24 @@ export class WorkEstimate {
     const currentVersion = ignoreValue ? versions.find(key) : NO_SLOT;
     return currentVersion === NO_SLOT
       ? 0
-      : (versions.bytesOf(currentVersion) - key.length) / COPIED_BYTES_PER_WORK;
+      : (versions.bytesOf(currentVersion) - key.length) / COPIED_BYTES_PER_WORK_UNIT;
   }
 
   #costOfDelete(range: KeyRange): number {
-    const extent = this.#extentOf(range);
-    const deleted = Math.min(extent.liveKeyCount, this.#deletesLeft);
+    const sizeBounds = this.#sizeBoundsOf(range);
+    const deleted = Math.min(sizeBounds.liveKeyCount, this.#deletesLeft);
     this.#deletesLeft -= deleted;
     this.#deleteWork += WORK_PER_KEY_DELETION * deleted;
-    return this.#costOfCompareOrDeleteScan(range, extent);
+    return this.#costOfCompareOrDeleteScan(range, sizeBounds);
   }
 
   /**
    * The cost of scanning for a condition or a delete. With the feature `largeRevisions`, the limit
    * on scanned keys does not stop such a scan.
    */
-  #costOfCompareOrDeleteScan(range: KeyRange, extent: RangeSizeBounds): number {
-    if (!this.#allowsLargeDeletes) return this.#costOfLimitedScan(extent, this.#revision);
-    const { work } = this.#costOfScan(extent, this.#revision, Infinity);
+  #costOfCompareOrDeleteScan(range: KeyRange, sizeBounds: RangeSizeBounds): number {
+    if (!this.#allowsLargeDeletes) return this.#costOfLimitedScan(sizeBounds, this.#revision);
+    const { work } = this.#costOfScan(sizeBounds, this.#revision, Infinity);
     if (!isOneKey(range)) this.#unlimitedScanWork += work;
     return work;
   }
@@ -176,11 +176,11 @@ export class WorkEstimate {
     // for reading that far back.
     const isReadable = revision > 0 && revision >= this.#state.versions.compactRevision;
     const readRevision = isReadable ? revision : this.#revision;
-    const extent = this.#extentOf(selection);
+    const sizeBounds = this.#sizeBoundsOf(selection);
     const sortsByValue = sortTarget === "value" && !countOnly && !isOneKey(selection);
     return (
-      this.#costOfLimitedScan(extent, readRevision) +
-      (sortsByValue ? this.#costOfSort(selection, extent, readRevision) : 0)
+      this.#costOfLimitedScan(sizeBounds, readRevision) +
+      (sortsByValue ? this.#costOfSort(selection, sizeBounds, readRevision) : 0)
     );
   }
 
@@ -188,8 +188,8 @@ export class WorkEstimate {
    * Estimates a scan that stops at the limit on scanned keys. Adds the per-key cost to
    * `#scannedKeyWork`, and returns the rest of the cost.
    */
-  #costOfLimitedScan(extent: RangeSizeBounds, revision: number): number {
-    const { keys, work } = this.#costOfScan(extent, revision, this.#scannableKeysLeft);
+  #costOfLimitedScan(sizeBounds: RangeSizeBounds, revision: number): number {
+    const { keys, work } = this.#costOfScan(sizeBounds, revision, this.#scannableKeysLeft);
     this.#scannableKeysLeft -= keys;
     this.#scannedKeyWork += WORK_PER_SCANNED_KEY * keys;
     return work - WORK_PER_SCANNED_KEY * keys;
@@ -229,7 +229,7 @@ export class WorkEstimate {
     const scanBounds = {
       range: selection,
       moment: { revision, sub: Infinity },
-      endWork: this.#workCounterLimit,
+      workLimit: this.#workCounterLimit,
     };
     const isMeasured =
       versions.work < this.#workCounterLimit &&
@@ -244,12 +244,12 @@ export class WorkEstimate {
     const rounds = Math.log2(
       2 + (selection.limit > 0 ? Math.min(count, 2 * selection.limit) : count),
     );
-    return (rounds * (bytes + this.#writtenBytes)) / COMPARED_BYTES_PER_WORK;
+    return (rounds * (bytes + this.#writtenBytes)) / COMPARED_BYTES_PER_WORK_UNIT;
   }
 
-  #extentOf(range: KeyRange): RangeSizeBounds {
+  #sizeBoundsOf(range: KeyRange): RangeSizeBounds {
     return isOneKey(range)
-      ? ONE_KEY_EXTENT
+      ? SINGLE_KEY_SIZE_BOUNDS
       : this.#state.versions.rangeSizeBounds(range.key, endOf(range));
   }
 

@@ -34,7 +34,7 @@ interface Trace {
  */
 export class RecordingCluster extends Cluster {
   readonly #traces: ReadonlyMap<NodeId, Trace>;
-  readonly #cues: SimulatedCue[] = [];
+  readonly #playbackEvents: SimulatedCue[] = [];
 
   constructor(setup: SteppedClusterSetup, missingRule: MissingRule | undefined) {
     const traces = new Map<NodeId, Trace>();
@@ -49,22 +49,22 @@ export class RecordingCluster extends Cluster {
 
   /** Returns the playback events recorded since the last call. */
   takeCues(): SimulatedCue[] {
-    this.#addTraceCue();
-    return this.#cues.splice(0);
+    this.#flushTraces();
+    return this.#playbackEvents.splice(0);
   }
 
   override crash(id: NodeId): void {
-    this.#addFaultCue({ kind: "crash", id });
+    this.#recordFault({ kind: "crash", id });
     super.crash(id);
   }
 
   override isolate(...side: readonly NodeId[]): void {
-    this.#addFaultCue({ kind: "partition", side });
+    this.#recordFault({ kind: "partition", side });
     super.isolate(...side);
   }
 
   override heal(): void {
-    this.#addFaultCue({ kind: "partition", side: [] });
+    this.#recordFault({ kind: "partition", side: [] });
     super.heal();
   }
 
@@ -82,16 +82,16 @@ export class RecordingCluster extends Cluster {
     return this.core(id).role === "leader";
   }
 
-  #addFaultCue(cue: SimulatedCue): void {
-    this.#addTraceCue();
-    this.#cues.push(cue);
+  #recordFault(cue: SimulatedCue): void {
+    this.#flushTraces();
+    this.#playbackEvents.push(cue);
   }
 
   /**
    * Moves every node's new trace rows into one playback event, with one page of rows per node.
    * `isFresh` marks a node's first page since the node started.
    */
-  #addTraceCue(): void {
+  #flushTraces(): void {
     const pages = [...this.#traces].map(([id, trace]): SimulatedPage => {
       const { bootId, cells, checkpoint } = trace;
       const line = {
@@ -110,7 +110,7 @@ export class RecordingCluster extends Cluster {
         entries: describeLog(this.core(id)),
       };
     });
-    this.#cues.push({ kind: "traces", pages });
+    this.#playbackEvents.push({ kind: "traces", pages });
   }
 }
 

@@ -119,7 +119,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
     // The etcd API serves no requests while the store is at revision 0. The `markEtcdApi` command
     // creates the first revision, so propose that command now instead of at the next periodic
     // check.
-    if (store.revision === 0) this.#recordWhetherEtcdIsServed();
+    if (store.revision === 0) this.#recordWhetherEtcdApiIsServed();
     this.#timer ??= this.#node.clock.after(CHECK_INTERVAL_MS, () => this.#runPeriodicMaintenance());
   }
 
@@ -188,7 +188,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
    * Records in the store whether any member serves etcd's API. A leader then keeps the history that
    * etcd's clients need, even if it cannot reach the member that serves them.
    */
-  #recordWhetherEtcdIsServed(): void {
+  #recordWhetherEtcdApiIsServed(): void {
     const { store, roster } = this.#node;
     if (!hasFeature(store, "etcdApi") || this.#isProposing) return;
     const isServed = roster.anyServesEtcd() ?? store.servesEtcd;
@@ -221,7 +221,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
     if (view !== null) clusterClock.onStep(view, view, this.#isServingWrites(view));
     this.#retention.sample();
     this.#freeCompactedHistory();
-    this.#recordWhetherEtcdIsServed();
+    this.#recordWhetherEtcdApiIsServed();
     if (!hasFeature(store, "mvcc") || this.#isProposing) return;
     const compactRevision = this.#retention.oldestToKeep();
     const mayLeaseHaveExpired = this.#mayLeaseHaveExpired();

@@ -76,17 +76,17 @@ export class ForkCheck {
   #stopIfOnLosingSide({ hasLeader, configurationIndex }: Hello, evidence: string): void {
     const { identity, driver, participation } = this.#node;
     const ownView = driver.view();
-    const peerConfigAheadBy = (configurationIndex ?? 0) - ownView.configurationIndex;
+    const peerConfigIndexMinusOwn = (configurationIndex ?? 0) - ownView.configurationIndex;
     const { voters, votersOutgoing } = ownView.configuration;
     // This node believes that it is the only voter, but the peer has a newer configuration. So this
     // node's data must be an old copy, from before the cluster grew. The node stops taking part in
     // Raft at once. A quorum check would be useless, because a sole voter always passes it.
     if (
-      peerConfigAheadBy > 0 &&
+      peerConfigIndexMinusOwn > 0 &&
       [...voters, ...votersOutgoing].every((id) => id === identity.nodeId)
     ) {
       participation.excludeSelf(describeLostOrCopiedData(identity.nodeId, evidence));
-    } else if (hasLeader === true && peerConfigAheadBy >= 0 && !this.#isConfirmingQuorum) {
+    } else if (hasLeader === true && peerConfigIndexMinusOwn >= 0 && !this.#isConfirmingQuorum) {
       this.#isConfirmingQuorum = true;
       confirmQuorum(this.#node, (hasQuorum) => {
         if (hasQuorum) this.#isConfirmingQuorum = false;

@@ -93,7 +93,7 @@ export class Handshakes {
    * Whether a peer has reported that this node was removed from the cluster. The leader that
    * removed the node may have failed before notifying it.
    */
-  #isReportedRetired = false;
+  #isReportedRemoved = false;
   /**
    * A new node with an empty log adopts the lineage of the first leader that sends it entries. This
    * flag turns false once the node is seen to have entries or a lineage, so that later messages
@@ -177,7 +177,7 @@ export class Handshakes {
     const refusal = await this.#admission.check(hello);
     if (refusal === null) {
       const ownHello = this.hello(null, false);
-      if (!isPeer) return wantsLineage(hello) ? this.#withLineage(ownHello) : ownHello;
+      if (!isPeer) return wantsLineage(hello) ? this.#withEpochsAndPeers(ownHello) : ownHello;
       this.#etcdUrls.set(hello.from, hello.etcdUrl);
       this.#admittedHellos.set(hello.from, { ...hello, hasLeader: false });
       this.#node.upgradeHold.persistRequestedHold(hello);
@@ -233,7 +233,7 @@ export class Handshakes {
     this.#refusalEvents.refusedBy(peer, exclusion ?? refusal);
     this.#checkSuperseded(peer, refusal);
     if (refusal.code !== "retired" || this.isRemoved) return;
-    this.#isReportedRetired = true;
+    this.#isReportedRemoved = true;
     this.#node.telemetry.emit(retiredEvent(this.#node.driver.view().configurationIndex));
   }
 
@@ -279,7 +279,7 @@ export class Handshakes {
   /** Whether the node was removed from its cluster, as far as it knows. */
   get isRemoved(): boolean {
     const { driver, identity } = this.#node;
-    return this.#isReportedRetired || isRetired(driver.live, identity.nodeId);
+    return this.#isReportedRemoved || isRetired(driver.live, identity.nodeId);
   }
 
   #refuse(hello: Hello, refusal: HelloRefused, isPeer: boolean): HelloRefused {
@@ -341,7 +341,7 @@ export class Handshakes {
    * Adds the epochs and the peers' data directory ids (`acquaintances`) to a hello for a client.
    * Until the cluster has an origin, the client recognizes the cluster by those ids.
    */
-  #withLineage(ownHello: Hello): Hello {
+  #withEpochsAndPeers(ownHello: Hello): Hello {
     const { store, driver } = this.#node;
     const { epochs } = store;
     const knownIncarnations = allMembers(driver.view().configuration).flatMap(

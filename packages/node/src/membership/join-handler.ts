@@ -90,7 +90,7 @@ export class JoinHandler {
     const id = configuration.learners.find(
       (learner) =>
         nameOfMember(learner) !== learner &&
-        this.#isSilent(learner) &&
+        this.#isUnresponsive(learner) &&
         membersWithSameName(learner, configuration).some((member) =>
           makesRedundant(member, learner),
         ),
@@ -145,7 +145,7 @@ export class JoinHandler {
    */
   #checkAutoPromotion(id: NodeId, operatorCommand: string): Blocker | null {
     const risk = checkPromotionRisk(id, this.#node.driver.view().configuration, (memberId) =>
-      this.#isSilent(memberId),
+      this.#isUnresponsive(memberId),
     );
     if (risk === null) return null;
     return {
@@ -167,7 +167,7 @@ export class JoinHandler {
         forOperator: `automatic replacement is off; if ${id} has lost its data: quorate member replace ${id} ${withId} ${address}`,
       };
     }
-    const responsiveId = sameNameIds.find((memberId) => !this.#isSilent(memberId));
+    const responsiveId = sameNameIds.find((memberId) => !this.#isUnresponsive(memberId));
     if (responsiveId !== undefined) return this.#describeReplacementWait(responsiveId);
     // If the node's disk was wiped again while it was replacing the old member, the learner from
     // that earlier attempt is still in the configuration. Remove it first.
@@ -185,12 +185,12 @@ export class JoinHandler {
    */
   #checkReplacement(change: Extract<MembersChange, { kind: "replace" }>): Blocker | null {
     const { id, withId, address } = change;
-    if (!this.#isSilent(change.id)) return `${id} is responding again`;
+    if (!this.#isUnresponsive(change.id)) return `${id} is responding again`;
     if (!this.#node.driver.view().configuration.voters.includes(id)) return null;
     return this.#checkAutoPromotion(withId, `replace ${id} ${withId} ${address}`);
   }
 
-  #silentMs(id: NodeId): number {
+  #unresponsiveForMs(id: NodeId): number {
     const { identity, clock, transport } = this.#node;
     const monitoredMs = clock.nowMs() - (this.#monitoredSinceMs.get(id) ?? clock.nowMs());
     return id === identity.nodeId
@@ -198,23 +198,24 @@ export class JoinHandler {
       : Math.min(monitoredMs, transport.contact(id).lastContactMs ?? Infinity);
   }
 
-  #isSilent(id: NodeId): boolean {
-    return this.#silentMs(id) >= this.#node.config.autoReplaceMs;
+  #isUnresponsive(id: NodeId): boolean {
+    return this.#unresponsiveForMs(id) >= this.#node.config.autoReplaceMs;
   }
 
-  /** Stricter than `!#isSilent`: requires a recent message from the member. */
+  /** Stricter than `!#isUnresponsive`: requires a recent message from the member. */
   #hasRecentContact(id: NodeId): boolean {
     const { identity, transport } = this.#node;
     const agoMs = transport.contact(id).lastContactMs;
     const maxContactAgeMs = pacedMs(SWEEP_INTERVAL_MS, this.#node.config.slow);
     return (
-      id === identity.nodeId || (agoMs !== null && agoMs < maxContactAgeMs && !this.#isSilent(id))
+      id === identity.nodeId ||
+      (agoMs !== null && agoMs < maxContactAgeMs && !this.#isUnresponsive(id))
     );
   }
 
   #describeReplacementWait(id: NodeId): string {
     const limitSeconds = Math.ceil(this.#node.config.autoReplaceMs / 1000);
-    const silentSeconds = Math.floor(this.#silentMs(id) / 1000);
+    const silentSeconds = Math.floor(this.#unresponsiveForMs(id) / 1000);
     return (
       `it replaces the member ${id} once that has been silent for ${limitSeconds} s (so far ${silentSeconds} s). ` +
       `If ${id} is running, give this node another name`

@@ -32,7 +32,7 @@ export type MembersOutcome =
       readonly message: string | null;
     };
 
-interface AbortCheck {
+interface AutomaticChangeOptions {
   /**
    * Set only for an automatic change; null for an operator's request. The function returns why the
    * change must stop, or null if the change may proceed.
@@ -57,7 +57,7 @@ interface Dependencies extends Replica {
  */
 export class Membership {
   readonly #node: Dependencies;
-  #pendingReplacement: (Replacement & AbortCheck) | null = null;
+  #pendingReplacement: (Replacement & AutomaticChangeOptions) | null = null;
   #isSecondStepRunning = false;
 
   constructor(node: Dependencies) {
@@ -75,7 +75,7 @@ export class Membership {
   change(
     changeRequest: ChangeMembersRequest,
     done: (outcome: MembersOutcome) => void,
-    getAbortReason: AbortCheck["getAbortReason"] = null,
+    getAbortReason: AutomaticChangeOptions["getAbortReason"] = null,
   ): void {
     const request = { ...changeRequest, getAbortReason };
     const plan = this.#plan(request);
@@ -127,7 +127,7 @@ export class Membership {
    * membership or the leader may have changed during the probe.
    */
   #onProbeResult(
-    request: ChangeMembersRequest & AbortCheck,
+    request: ChangeMembersRequest & AutomaticChangeOptions,
     id: NodeId,
     probeResult: ProbeResult,
     done: (outcome: MembersOutcome) => void,
@@ -160,7 +160,7 @@ export class Membership {
 
   #beginReplacement(
     replacement: Replacement | null,
-    getAbortReason: AbortCheck["getAbortReason"],
+    getAbortReason: AutomaticChangeOptions["getAbortReason"],
   ): void {
     if (replacement === null) return;
     const { id, withId } = this.#pendingReplacement ?? replacement;
@@ -228,7 +228,7 @@ export class Membership {
     });
   }
 
-  #plan(request: ChangeMembersRequest & AbortCheck): MemberChangePlan | MembersOutcome {
+  #plan(request: ChangeMembersRequest & AutomaticChangeOptions): MemberChangePlan | MembersOutcome {
     const view = this.#node.driver.view();
     const { change, expectedConfigurationIndex, force } = request;
     const refusal = checkCanChange(view, expectedConfigurationIndex);
@@ -262,7 +262,7 @@ export class Membership {
       force,
       expectedConfigurationIndex: expectedIndex,
       getAbortReason,
-    }: ChangeMembersRequest & AbortCheck,
+    }: ChangeMembersRequest & AutomaticChangeOptions,
     { target, finalVoters, stepDescriptions, pendingReplacement }: MemberChangePlan,
     done: (outcome: MembersOutcome) => void,
   ): void {

@@ -53,7 +53,7 @@ const CAPABILITIES: readonly string[] & { readonly length: 14 } = [
 ] as const;
 
 /** What this node has learned from earlier handshakes, and includes in its own hello. */
-export interface HelloSender {
+export interface HandshakeKnowledge {
   /**
    * The origin of the cluster that this node joined, or null if it has not joined an existing
    * cluster. An origin is the unique id that a cluster gets when it is bootstrapped, restored or
@@ -73,14 +73,14 @@ export interface HelloSender {
  */
 export function createHello(
   node: Replica,
-  sender: HelloSender,
+  handshakeKnowledge: HandshakeKnowledge,
   to: NodeId | null,
   isSnapshotConnection: boolean,
 ): Hello {
-  const { knownNodes } = sender;
+  const { knownNodes } = handshakeKnowledge;
   const view = node.driver.view();
   const knownMembers = knownMembersOf(view);
-  const origin = knownMembers.origin?.id ?? sender.joinedOriginId;
+  const origin = knownMembers.origin?.id ?? handshakeKnowledge.joinedOriginId;
   const replaces = knownMembers.origin?.replaces;
   return {
     ...baseHello(node.identity),

@@ -38,10 +38,10 @@ export function describeQuorum(
   const lagging = view.configuration.voters.filter(
     (id) => respondingIds.has(id) && lag.isLagging(id),
   );
-  const before = countVotes(view.configuration.voters, respondingIds, lagging);
+  const before = assessVoters(view.configuration.voters, respondingIds, lagging);
   const peerIds = new Set(view.peers.map(({ id }) => id));
   const newcomers = voters.filter((id) => id !== nodeId && !peerIds.has(id));
-  const after = countVotes(voters, respondingIds, lagging, newcomers);
+  const after = assessVoters(voters, respondingIds, lagging, newcomers);
   const areVotersChanging = !sameVoters(view.configuration.voters, voters);
   if (!areVotersChanging) {
     // The voters stay the same, so count lagging voters as healthy. Otherwise their lag could block
@@ -66,7 +66,7 @@ export function describeQuorum(
   };
 }
 
-function countVotes(
+function assessVoters(
   voters: readonly NodeId[],
   respondingIds: ReadonlySet<NodeId>,
   lagging: readonly NodeId[],

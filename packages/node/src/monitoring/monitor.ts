@@ -25,7 +25,7 @@ export interface MonitorOptions {
   readonly name: string;
   readonly dataDirectory: string;
   /** The process's limit on open file descriptors, if known. */
-  readonly descriptorsMax: number | null;
+  readonly maxFileDescriptors: number | null;
   readonly budget: MemoryBudget;
   readonly expiringCredentials: () => readonly ExpiringCredential[];
   readonly clock: Clock;

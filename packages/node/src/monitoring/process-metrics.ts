@@ -17,7 +17,7 @@ export interface ProcessState {
   readonly isWaitingToJoin: boolean;
   readonly isLoading: boolean;
   readonly diskFreeBytes: number | null;
-  readonly descriptorsMax: number | null;
+  readonly maxFileDescriptors: number | null;
   readonly expiringCredentials: readonly ExpiringCredential[];
   /** Null until the node has loaded its data. */
   readonly access: AccessState | null;
@@ -74,7 +74,7 @@ export const PROCESS_METRICS: readonly StateMetric<ProcessState>[] = [
   ["process_cpu_seconds_total", "User and system CPU time.", cpuSeconds],
   ["process_start_time_seconds", "When the process started.", () => performance.timeOrigin / 1000],
   ["process_open_fds", "Open file descriptors.", openDescriptorCount],
-  ["process_max_fds", "The limit on open file descriptors.", (state) => state.descriptorsMax],
+  ["process_max_fds", "The limit on open file descriptors.", (state) => state.maxFileDescriptors],
 ];
 
 /** For each kind of credential, the one that expires first. */

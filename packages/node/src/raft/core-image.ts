@@ -2,7 +2,7 @@ import type { EntryId, NodeId, RequestId } from "@quorate/wire";
 import type { ConfigurationsImage } from "./configuration-log.ts";
 import type { DeferredEnvelope } from "./output.ts";
 import type { PersistenceImage } from "./persistence.ts";
-import { Progress, type ProgressImage } from "./progress.ts";
+import { Progress, type SerializedProgress } from "./progress.ts";
 import type { ForwardedRead, LeaderState, RaftState } from "./raft-state.ts";
 
 /**
@@ -33,7 +33,9 @@ export interface CoreImage {
   readonly deferred: readonly DeferredEnvelope[];
   readonly votes: readonly [NodeId, boolean][];
   readonly forwardedReads: readonly [RequestId, ForwardedRead][];
-  readonly leader: (Omit<LeaderState, "progress"> & { readonly progress: ProgressImage[] }) | null;
+  readonly leader:
+    | (Omit<LeaderState, "progress"> & { readonly progress: SerializedProgress[] })
+    | null;
 }
 
 export function captureImage(state: RaftState): CoreImage {

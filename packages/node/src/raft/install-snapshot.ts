@@ -68,26 +68,30 @@ export function installSnapshot(state: RaftState, from: NodeId, message: Install
     return false;
   }
   const { lastIncludedIndex, lastIncludedTerm, configuration, configurationIndex } = message;
-  const beforeFirst = { index: lastIncludedIndex, term: lastIncludedTerm };
-  const point = { lastIncludedIndex, lastIncludedTerm, configuration, configurationIndex };
+  const lastIncludedEntry = { index: lastIncludedIndex, term: lastIncludedTerm };
+  const snapshotPoint = { lastIncludedIndex, lastIncludedTerm, configuration, configurationIndex };
   // End any campaign, because its vote requests described the log that is now discarded.
   if (state.role !== "follower") {
     state.observer?.changes("mayNotCampaign");
     becomeFollower(state, null);
   }
   state.outbox.dropAcksOfTruncatedEntries(1, state.persistence.lastSubmittedSequence);
-  state.log.resetAfter(beforeFirst);
+  state.log.resetAfter(lastIncludedEntry);
   state.persistence.logResetAfter(lastIncludedIndex);
-  state.persistence.queueSnapshotSwitch({ point, beforeFirst, keepsLog: false });
+  state.persistence.queueSnapshotSwitch({
+    point: snapshotPoint,
+    beforeFirst: lastIncludedEntry,
+    keepsLog: false,
+  });
   state.configurations.truncateFrom(1);
   state.configurations.rebaseOnSnapshot(
     { index: configurationIndex, configuration },
     lastIncludedIndex,
   );
-  state.snapshot = point;
+  state.snapshot = snapshotPoint;
   state.commitIndex = lastIncludedIndex;
   state.lastApplied = lastIncludedIndex;
-  state.outbox.installed = point;
+  state.outbox.installed = snapshotPoint;
   state.clearVoteFloorIfCaughtUp();
   acknowledgeInstalled(state, from, message);
   return true;
@@ -111,7 +115,7 @@ export function compactLog(
   // The configuration at `index` is unknown, so no snapshot can be taken there: this server joined
   // later, and never saw the bootstrap configuration.
   if (configuration.voters.length === 0) return null;
-  const point = {
+  const snapshotPoint = {
     lastIncludedIndex: index,
     lastIncludedTerm: term,
     configuration,
@@ -125,13 +129,13 @@ export function compactLog(
   const compactUpTo = Math.min(compactableUpTo, state.persistence.durableIndex);
   state.log.compactTo(Math.max(compactUpTo, state.log.beforeFirst.index));
   state.persistence.queueSnapshotSwitch({
-    point,
+    point: snapshotPoint,
     beforeFirst: state.log.beforeFirst,
     keepsLog: true,
   });
   state.configurations.rebaseOnSnapshot({ index: configurationIndex, configuration }, index);
-  state.snapshot = point;
-  return point;
+  state.snapshot = snapshotPoint;
+  return snapshotPoint;
 }
 
 /** Whether the entry at `index` is applied, and too old to be a trailing entry. Takes constant time. */

@@ -28,7 +28,7 @@ export function startTransfer(state: RaftState, target: NodeId | null): Transfer
   if (chosen === state.nodeId) {
     return { kind: "refused", reason: `${chosen} is already the leader` };
   }
-  // Refuse a voter that a joint configuration is removing, too. That voter would have to transfer
+  // Also refuse a voter that a joint configuration is removing. That voter would have to transfer
   // leadership again at once.
   if (!state.configuration.voters.includes(chosen)) {
     return { kind: "refused", reason: `${chosen} is not a voter of this cluster` };
@@ -56,7 +56,7 @@ export function continueTransfer(state: RaftState, leader: LeaderState): void {
  * A leader that has been removed from the cluster asks another voter to take over, so that the
  * cluster need not wait for an election timeout (Raft dissertation §4.2.2).
  */
-export function handOverOnRetirement(state: RaftState, leader: LeaderState): void {
+export function handOverOnRemoval(state: RaftState, leader: LeaderState): void {
   const { currentTerm: term, nodeId: leaderId } = state;
   const target = bestTarget(state, leader);
   if (target === null) return;
@@ -85,7 +85,7 @@ export function tickTransfer(state: RaftState, leader: LeaderState): void {
  */
 function bestTarget(state: RaftState, leader: LeaderState): NodeId | null {
   const activeVoters = [...leader.progress.values()]
-    .filter((one) => one.wasHeardWithin(state.config.electionTicks))
+    .filter((follower) => follower.wasHeardWithin(state.config.electionTicks))
     .filter(({ id }) => state.configuration.voters.includes(id))
     .sort((one, other) => other.matchIndex - one.matchIndex);
   const [best = activeVoters[0]] = activeVoters

@@ -1,5 +1,5 @@
 import type { Configuration, LogIndex, MemberAddress, NodeId, Origin, Term } from "@quorate/wire";
-import { handOverOnRetirement } from "./leadership-transfer.ts";
+import { handOverOnRemoval } from "./leadership-transfer.ts";
 import { Progress } from "./progress.ts";
 import { allMembers, isVoter, majorityOf } from "./quorum.ts";
 import type { LeaderState, RaftState } from "./raft-state.ts";
@@ -112,7 +112,7 @@ export function changeMembers(
  * the list has exactly the current members
  * (docs/internals/decisions/0009-a-lineage-has-an-origin.md).
  */
-export function mintOrigin(state: RaftState, origin: Origin): ChangeResult {
+export function assignOrigin(state: RaftState, origin: Origin): ChangeResult {
   const { leader, configuration } = state;
   if (leader === null) return { kind: "notLeader", leaderId: state.leaderId };
   const refusal = checkLeaderState(state, leader, { expectedIndex: null });
@@ -137,7 +137,7 @@ export function actOnCommittedConfiguration(state: RaftState): void {
     appendConfiguration(state, leader, nonJointConfiguration(configuration, configuration));
   } else if (!isVoter(configuration, state.nodeId)) {
     state.observer?.changes("notVoter");
-    handOverOnRetirement(state, leader);
+    handOverOnRemoval(state, leader);
     becomeFollower(state, null);
   }
 }

@@ -87,16 +87,16 @@ export class Outbox {
 }
 
 /**
- * Appends `later` to a list of messages that are deferred until a disk write is durable. Removes
+ * Appends `newMessage` to a list of messages that are deferred until a disk write is durable. Removes
  * any earlier message that the new one supersedes. Otherwise the list would grow with every
  * heartbeat while the disk is stalled, which can last hours.
  */
-export function addWaiting(waiting: DeferredEnvelope[], later: DeferredEnvelope): void {
-  for (let at = waiting.length - 1; at >= 0; at -= 1) {
-    const earlier = waiting[at];
-    if (earlier !== undefined && isSupersededBy(earlier, later)) waiting.splice(at, 1);
+export function addWaiting(deferred: DeferredEnvelope[], newMessage: DeferredEnvelope): void {
+  for (let index = deferred.length - 1; index >= 0; index -= 1) {
+    const earlier = deferred[index];
+    if (earlier !== undefined && isSupersededBy(earlier, newMessage)) deferred.splice(index, 1);
   }
-  waiting.push(later);
+  deferred.push(newMessage);
 }
 
 /** Acknowledgements of appends are cumulative, and identical rejections are redundant. */

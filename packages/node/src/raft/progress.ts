@@ -18,7 +18,7 @@ interface CatchUp {
 }
 
 /** A {@link Progress} as JSON-serializable data. */
-export interface ProgressImage {
+export interface SerializedProgress {
   /**
    * The public fields of `Progress`. At run time the object holds all of them, although the type
    * names only some.
@@ -90,14 +90,14 @@ export class Progress {
     this.nextIndex = nextIndex;
   }
 
-  static from({ plain, inFlight }: ProgressImage): Progress {
+  static from({ plain, inFlight }: SerializedProgress): Progress {
     const progress = Object.assign(new Progress(plain.id, plain.nextIndex), plain);
     progress.#inFlight = [...inFlight];
     progress.#inFlightBytes = inFlight.reduce((sum, { bytes }) => sum + bytes, 0);
     return progress;
   }
 
-  image(): ProgressImage {
+  image(): SerializedProgress {
     return { plain: this, inFlight: this.#inFlight };
   }
 

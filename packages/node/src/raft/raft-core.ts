@@ -40,7 +40,7 @@ import {
 import type { TransferResult } from "./leadership-transfer.ts";
 import { startTransfer } from "./leadership-transfer.ts";
 import type { ChangeOptions, ChangeResult, ConfigurationTarget } from "./membership.ts";
-import { changeMembers, mintOrigin } from "./membership.ts";
+import { changeMembers, assignOrigin } from "./membership.ts";
 import type { Observer } from "./observer.ts";
 import type {
   Output,
@@ -243,7 +243,7 @@ export class RaftCore implements LiveView {
    * once, and every member must run a release that supports it.
    */
   mintOrigin(origin: Origin): ChangeResult {
-    return mintOrigin(this.#state, origin);
+    return assignOrigin(this.#state, origin);
   }
 
   /**
@@ -258,13 +258,13 @@ export class RaftCore implements LiveView {
   }
 
   /**
-   * Compacts the log, now that the state at `index` is in a durable snapshot. With `keepsTrailing`,
-   * some entries before `index` are kept for lagging followers. Returns null if the snapshot is
-   * unusable: it is not newer than the last one, or this server joined later and does not know the
-   * configuration at `index`.
+   * Compacts the log, now that the state at `index` is in a durable snapshot. With
+   * `keepTrailingEntries`, some entries before `index` are kept for lagging followers. Returns null
+   * if the snapshot is unusable: it is not newer than the last one, or this server joined later and
+   * does not know the configuration at `index`.
    */
-  snapshotTaken(index: LogIndex, keepsTrailing = true): SnapshotPoint | null {
-    return compactLog(this.#state, index, keepsTrailing);
+  snapshotTaken(index: LogIndex, keepTrailingEntries = true): SnapshotPoint | null {
+    return compactLog(this.#state, index, keepTrailingEntries);
   }
 
   /** Whether a snapshot of the applied state would discard the entry at `index`. */

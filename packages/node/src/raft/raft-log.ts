@@ -25,29 +25,29 @@ export class RaftLog {
    * `#entries[i]`.
    */
   #cumulativeBytes: number[] = [];
-  #beforeFirst: EntryId;
+  #lastCompacted: EntryId;
 
   /** `entries` follow `beforeFirst`, the last compacted entry (index and term 0 if there is none). */
   constructor(beforeFirst: EntryId, entries: readonly LogEntry[]) {
-    this.#beforeFirst = beforeFirst;
+    this.#lastCompacted = beforeFirst;
     this.replaceFrom(entries);
   }
 
   /** The index and term of the last compacted entry. Both are 0 if nothing has been compacted. */
   get beforeFirst(): EntryId {
-    return this.#beforeFirst;
+    return this.#lastCompacted;
   }
 
   get firstIndex(): LogIndex {
-    return this.#beforeFirst.index + 1;
+    return this.#lastCompacted.index + 1;
   }
 
   get lastIndex(): LogIndex {
-    return this.#beforeFirst.index + this.#entries.length;
+    return this.#lastCompacted.index + this.#entries.length;
   }
 
   get lastTerm(): Term {
-    return this.#entries.at(-1)?.term ?? this.#beforeFirst.term;
+    return this.#entries.at(-1)?.term ?? this.#lastCompacted.term;
   }
 
   entryAt(index: LogIndex): LogEntry | null {
@@ -59,7 +59,7 @@ export class RaftLog {
    * index outside the log.
    */
   termAt(index: LogIndex): Term | null {
-    if (index === this.#beforeFirst.index) return this.#beforeFirst.term;
+    if (index === this.#lastCompacted.index) return this.#lastCompacted.term;
     return this.entryAt(index)?.term ?? null;
   }
 
@@ -88,9 +88,9 @@ export class RaftLog {
   compactTo(index: LogIndex): void {
     const term = this.termAt(index);
     assert(term !== null, `compacting to ${index}, which is not in the log`);
-    this.#entries = this.#entries.slice(index - this.#beforeFirst.index);
-    this.#cumulativeBytes = this.#cumulativeBytes.slice(index - this.#beforeFirst.index);
-    this.#beforeFirst = { index, term };
+    this.#entries = this.#entries.slice(index - this.#lastCompacted.index);
+    this.#cumulativeBytes = this.#cumulativeBytes.slice(index - this.#lastCompacted.index);
+    this.#lastCompacted = { index, term };
   }
 
   /**
@@ -99,7 +99,7 @@ export class RaftLog {
   resetAfter(beforeFirst: EntryId): void {
     this.#entries = [];
     this.#cumulativeBytes = [];
-    this.#beforeFirst = beforeFirst;
+    this.#lastCompacted = beforeFirst;
   }
 
   /** Entries from `fromIndex` to `toIndex`, both included. */
@@ -141,7 +141,7 @@ export class RaftLog {
    * most `maxBytes`.
    */
   compactableUpTo(snapshotIndex: LogIndex, maxEntries: number, maxBytes: number): LogIndex {
-    const minCompactIndex = Math.max(snapshotIndex - maxEntries, this.#beforeFirst.index);
+    const minCompactIndex = Math.max(snapshotIndex - maxEntries, this.#lastCompacted.index);
     let compactIndex = snapshotIndex;
     for (let bytes = 0; compactIndex > minCompactIndex; compactIndex -= 1) {
       const entry = this.entryAt(compactIndex);

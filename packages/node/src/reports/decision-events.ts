@@ -44,7 +44,7 @@ export class DecisionEvents implements Observer {
   /** The leader whose process was seen to exit. Saved to explain the election that follows. */
   #downLeaderId: NodeId | null = null;
   #campaignBeganMs = 0;
-  #ledSinceMs = 0;
+  #becameLeaderAtMs = 0;
 
   constructor(options: DecisionEventsOptions) {
     this.#options = options;
@@ -197,7 +197,7 @@ export class DecisionEvents implements Observer {
       const text = `became a candidate in term ${term}${reason === "preVotesWon" ? "" : `: ${why}`}`;
       this.#emit("electionStarted", "warning", text, { term, lastLogIndex, lastLogTerm, reason });
     } else if (from === "leader") {
-      const ledMs = Math.round(nowMs - this.#ledSinceMs);
+      const ledMs = Math.round(nowMs - this.#becameLeaderAtMs);
       const text = `stepped down: ${why} (led term ${previousTerm} for ${formatDuration(ledMs)})`;
       const details = { term, leaderId, ledTerm: previousTerm, ledMs, reason };
       this.#emit("steppedDown", reason === "laterTerm" ? "info" : "warning", text, details);
@@ -216,7 +216,7 @@ export class DecisionEvents implements Observer {
   }
 
   #reportElectionWon(after: RaftView, nowMs: number): void {
-    this.#ledSinceMs = nowMs;
+    this.#becameLeaderAtMs = nowMs;
     this.#grantedBy.add(this.#options.nodeId);
     const voters = [...this.#grantedBy].toSorted();
     const voterCount = allVoters(after.configuration).length;

@@ -2,8 +2,8 @@ import type { AccessChange, DescribedEntry, LogEntry, Operation } from "@quorate
 import { decodeConfiguration, describeTypedCall } from "@quorate/wire";
 import { startOfText, visibleStart } from "@quorate/wire/text";
 import { decodeCommand } from "../kv/commands/command-codec.ts";
-import type { DecodedCommand, ListedChange } from "../kv/commands/kv-command.ts";
-import { memberText } from "./member-events.ts";
+import type { DecodedCommand, BatchableChange } from "../kv/commands/kv-command.ts";
+import { formatMembers } from "./member-events.ts";
 
 const PREVIEW_MAX_BYTES = 40;
 const COMMAND_PREVIEW_MAX_BYTES = 120;
@@ -23,7 +23,7 @@ export function describeEntry({ index, term, kind, data }: LogEntry): DescribedE
     const members = decodeConfiguration(data);
     return describeAs(
       members.votersOutgoing.length > 0 ? "joint" : "members",
-      `members ${memberText(members)}`,
+      `members ${formatMembers(members)}`,
     );
   }
   const command = decodeCommand(data);
@@ -94,12 +94,12 @@ function accessText(change: AccessChange): string {
   return [change.kind, ...names.map((name) => preview(Buffer.from(name)))].join(" ");
 }
 
-function operationsText(steps: readonly (ListedChange | Operation)[]): string {
+function operationsText(steps: readonly (BatchableChange | Operation)[]): string {
   const listed = steps.slice(0, LISTED_ITEMS_MAX).map(operationText).join(", ");
   return steps.length === 1 ? listed : `${steps.length} operations: ${listed}`;
 }
 
-function operationText(step: ListedChange | Operation): string {
+function operationText(step: BatchableChange | Operation): string {
   if ("transaction" in step) return `txn: ${operationsText(step.transaction.success)}`;
   if (step.kind === "txn") return "txn";
   if (step.kind === "put") return `put ${preview(step.key)}=${preview(step.value)}`;

@@ -37,7 +37,7 @@ export function formatRange(first: LogIndex, last: LogIndex): string {
  * The Raft core's state before and after a change of role, and the details needed to explain that
  * change.
  */
-interface DecisionContext {
+interface RoleChangeContext {
   readonly before: RaftView;
   readonly after: RaftView;
   /** The time since this node last heard from a leader. */
@@ -50,7 +50,7 @@ interface DecisionContext {
 
 const ROLE_CHANGE_TEXTS: Record<
   Transition | FollowReason,
-  string | ((context: DecisionContext) => string)
+  string | ((context: RoleChangeContext) => string)
 > = {
   leaderDown: timeoutText,
   timerShortened: timeoutText,
@@ -75,12 +75,12 @@ const ROLE_CHANGE_TEXTS: Record<
 };
 
 /** Explains why the Raft core changed its role, as part of a sentence. */
-export function reasonText(reason: Transition | FollowReason, context: DecisionContext): string {
+export function reasonText(reason: Transition | FollowReason, context: RoleChangeContext): string {
   const text = ROLE_CHANGE_TEXTS[reason];
   return typeof text === "string" ? text : text(context);
 }
 
-function timeoutText({ before, leaderSilenceMs, downLeader }: DecisionContext): string {
+function timeoutText({ before, leaderSilenceMs, downLeader }: RoleChangeContext): string {
   if (downLeader !== null) return `detected that leader ${downLeader} is down`;
   if (before.role === "candidate") return `had no majority in term ${before.currentTerm}`;
   if (before.leaderId === null || leaderSilenceMs === null) return "had no known leader";

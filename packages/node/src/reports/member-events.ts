@@ -25,7 +25,7 @@ export function memberEvents(nodeId: NodeId, before: RaftView, after: RaftView):
  */
 function onlyAddsOrigin(before: Configuration, after: Configuration): boolean {
   const isOriginAdded = before.origin === undefined && after.origin !== undefined;
-  return isOriginAdded && memberText(before) === memberText(after);
+  return isOriginAdded && formatMembers(before) === formatMembers(after);
 }
 
 /**
@@ -72,7 +72,7 @@ function membersChangedEvent(before: RaftView, after: RaftView): EventDraft {
   return {
     kind: "membersChanged",
     severity: isReverted ? "warning" : "info",
-    text: `${verb} the configuration in entry ${index}: ${memberText(configuration)}${addressChanges.join("")}`,
+    text: `${verb} the configuration in entry ${index}: ${formatMembers(configuration)}${addressChanges.join("")}`,
     details: {
       index,
       leaderId: after.leaderId,
@@ -89,7 +89,7 @@ function membersChangedEvent(before: RaftView, after: RaftView): EventDraft {
  * Formats a configuration's members, such as `n1 n2 n3`. A joint configuration with a learner gives
  * `n1 n2 n3 to n1 n2 n4, non-voting n5`.
  */
-export function memberText({ voters, votersOutgoing, learners }: Configuration): string {
+export function formatMembers({ voters, votersOutgoing, learners }: Configuration): string {
   const outgoingText = votersOutgoing.length === 0 ? "" : `${votersOutgoing.join(" ")} to `;
   const learnersText = learners.length === 0 ? "" : `, non-voting ${learners.join(" ")}`;
   return `${outgoingText}${voters.join(" ")}${learnersText}`;

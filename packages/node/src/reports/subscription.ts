@@ -16,7 +16,7 @@ export interface SubscriptionOptions {
   readonly sink: StreamSink;
   readonly clock: Clock;
   readonly events: EventRing;
-  readonly status: SharedStatus;
+  readonly status: CachedStatusGetter;
 }
 
 /** Interval between keep-alive messages (`StreamTick`) on an idle stream. */
@@ -129,19 +129,19 @@ export class Subscription implements TelemetryListener {
   }
 
   #sendFullStatus(): void {
-    const status = this.#takeStatus(0);
+    const status = this.#readStatusAndMarkSent(0);
     this.#send({ type: "StreamState", requestId: this.#requestId, status });
   }
 
   #sendDelta(before: NodeStatus): void {
     // A slightly stale cached status is fine: every Raft tick triggers another delta, which carries
     // any change missed here.
-    const changed = changedFields(before, this.#takeStatus(this.#statusIntervalMs / 2));
+    const changed = changedFields(before, this.#readStatusAndMarkSent(this.#statusIntervalMs / 2));
     if (Object.keys(changed).length === 0) return;
     this.#send({ type: "StreamDelta", requestId: this.#requestId, changed });
   }
 
-  #takeStatus(maxAgeMs: number): NodeStatus {
+  #readStatusAndMarkSent(maxAgeMs: number): NodeStatus {
     const status = this.#options.status(maxAgeMs);
     this.#lastStatus = status;
     this.#lastStatusAtMs = this.#options.clock.nowMs();
@@ -193,13 +193,13 @@ function changedFields(before: NodeStatus, after: NodeStatus): Partial<NodeStatu
  * Returns the node's status, from the cache if that is younger than `maxAgeMs`. Pass 0 to force a
  * rebuild.
  */
-export type SharedStatus = (maxAgeMs: number) => NodeStatus;
+export type CachedStatusGetter = (maxAgeMs: number) => NodeStatus;
 
 /**
  * Caches the status for all streams. Building the status is most of the work that a connected
  * dashboard causes on a node.
  */
-export function shareStatus(buildStatus: () => NodeStatus, clock: Clock): SharedStatus {
+export function cacheStatus(buildStatus: () => NodeStatus, clock: Clock): CachedStatusGetter {
   let last: { readonly status: NodeStatus; readonly atMs: number } | null = null;
   return (maxAgeMs) => {
     const atMs = clock.nowMs();

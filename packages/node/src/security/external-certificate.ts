@@ -87,7 +87,7 @@ export async function checkExternalCertificate(
     const remedy = "replace it, because an expired list refuses every certificate";
     return period === null ? [] : [{ kind: "crl", subject, remedy, ...period }];
   });
-  const facts = {
+  const idsAndExpiryTimes = {
     signerId: caIdOf(signer),
     trustedIds: trustedCas.map(caIdOf),
     certificateExpiresAtMs: leafExpiry.expiresAtMs,
@@ -96,7 +96,7 @@ export async function checkExternalCertificate(
   };
   return {
     credentials,
-    facts,
+    facts: idsAndExpiryTimes,
     expiring: [leafExpiry, ...caExpiries, ...crlExpiries],
     ...revocation,
   };

@@ -4,7 +4,10 @@ import type { Connection, NetworkStack, StackTimer } from "@quorate/wire/net";
 import type { Log } from "../reports/log.ts";
 import type { TlsCredentials } from "./tls-identity.ts";
 import type { TlsMaterial } from "./tls-material.ts";
-import { mayInvalidateCertificates, TrustCheck } from "./trust-check.ts";
+import {
+  mayInvalidateCertificates,
+  CertificateChainVerifier,
+} from "./certificate-chain-verifier.ts";
 
 /**
  * Interval between checks for expired certificates. Expiry depends on the wall clock, which may
@@ -12,7 +15,7 @@ import { mayInvalidateCertificates, TrustCheck } from "./trust-check.ts";
  */
 const EXPIRY_CHECK_INTERVAL_MS = 1000;
 /** Certificate chains verified per event loop iteration. Each takes up to a millisecond. */
-const CHAINS_PER_TURN = 8;
+const TRUST_CHECK_BATCH_SIZE = 8;
 /** A generous upper bound on how long a handshake can take. Every handshake times out much sooner. */
 const HANDSHAKE_MAX_MS = 60_000;
 const LISTED_CLIENTS_MAX = 16;
@@ -54,7 +57,7 @@ export class OpenConnections {
    * time at which those were loaded. Null until a CA is removed or a revocation list changes. Until
    * then, the check during the TLS handshake is enough.
    */
-  #trust: { readonly check: TrustCheck; readonly sinceMs: number } | null = null;
+  #trust: { readonly check: CertificateChainVerifier; readonly sinceMs: number } | null = null;
   /**
    * The next time at which a CA certificate becomes valid or expires. All connections are rechecked
    * then. For example, a CA may have two certificates, A and B, of which B is revoked. Once A
@@ -85,7 +88,7 @@ export class OpenConnections {
       this.#awaitingTrustCheck.delete(connection);
     });
     if (!connection.isEncrypted) return;
-    this.#checkExpirySoon();
+    this.#scheduleExpiryCheck();
     // Check a new connection too if the trusted CAs or revocation lists changed recently: its
     // handshake may have used the old ones.
     const trustChangedAtMs = this.#trust?.sinceMs ?? -Infinity;
@@ -127,7 +130,7 @@ export class OpenConnections {
     this.#nextBatchTimer?.cancel();
   }
 
-  #checkExpirySoon(): void {
+  #scheduleExpiryCheck(): void {
     if (this.#expiryTimer !== null || this.#withCertificate.size === 0) return;
     this.#expiryTimer = this.#options.stack.after(EXPIRY_CHECK_INTERVAL_MS, () => {
       const nowMs = this.#options.wallMs();
@@ -138,7 +141,7 @@ export class OpenConnections {
       }
       if (nowMs >= this.#recheckAtMs) this.#recheckTrustOfAll();
       this.#expiryTimer = null;
-      this.#checkExpirySoon();
+      this.#scheduleExpiryCheck();
     });
     this.#expiryTimer.unref();
   }
@@ -147,7 +150,10 @@ export class OpenConnections {
     if (this.#trust === null && !mayInvalidateCertificates(before, after)) return;
     // Update the check even if a CA was only added. For `HANDSHAKE_MAX_MS` after a change, new
     // connections are checked too, and the old check would reject certificates from the new CA.
-    this.#trust = { check: new TrustCheck(after), sinceMs: this.#options.stack.nowMs() };
+    this.#trust = {
+      check: new CertificateChainVerifier(after),
+      sinceMs: this.#options.stack.nowMs(),
+    };
     const nextCaChangeMs = this.#trust.check.nextValidityChangeMs(this.#options.wallMs());
     this.#recheckAtMs = Math.min(this.#recheckAtMs, nextCaChangeMs);
     if (mayInvalidateCertificates(before, after)) this.#recheckTrustOfAll();
@@ -161,7 +167,7 @@ export class OpenConnections {
   }
 
   #checkNextBatch(): void {
-    for (const connection of [...this.#awaitingTrustCheck].slice(0, CHAINS_PER_TURN)) {
+    for (const connection of [...this.#awaitingTrustCheck].slice(0, TRUST_CHECK_BATCH_SIZE)) {
       this.#awaitingTrustCheck.delete(connection);
       this.#checkTrust(connection);
     }

@@ -236,15 +236,19 @@ export class PortSecurity implements SecurityFlags {
   }
 
   status(): SecurityStatus {
-    const facts = this.#options.tls?.facts;
-    const mode = this.isTlsRequired ? "required" : facts === undefined ? "plaintext" : "optional";
+    const certificateInfo = this.#options.tls?.facts;
+    const mode = this.isTlsRequired
+      ? "required"
+      : certificateInfo === undefined
+        ? "plaintext"
+        : "optional";
     return {
       mode,
       isAuthEnabled: this.isAuthEnabled,
       listensBeyondLoopback: this.#listensBeyondLoopback,
-      signer: facts?.signerId ?? null,
-      trusted: facts?.trustedIds ?? [],
-      certificateExpiresAtMs: facts?.certificateExpiresAtMs ?? null,
+      signer: certificateInfo?.signerId ?? null,
+      trusted: certificateInfo?.trustedIds ?? [],
+      certificateExpiresAtMs: certificateInfo?.certificateExpiresAtMs ?? null,
       ...this.#connections.plaintextStatus(mode === "optional"),
     };
   }

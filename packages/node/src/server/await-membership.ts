@@ -25,7 +25,7 @@ import {
 } from "../storage/index.ts";
 import { PORT_LIMITS } from "./assembly-options.ts";
 import { connectionsPerPort } from "./descriptor-limit.ts";
-import { createPortListener } from "./listen-by-name.ts";
+import { createPortListener } from "./host-name-listener.ts";
 import { startupAddresses } from "./open-directory.ts";
 import type { EtcdPortHandle } from "./open-etcd.ts";
 import type { OpenMonitor } from "./open-monitor.ts";
@@ -84,7 +84,7 @@ export async function awaitMembership(
   const security = createPortSecurity(config, dependencies);
   resources.defer(() => security.close());
   const limitBytes = memoryLimitBytes();
-  const waiting = assembleWaitingNode({
+  const waitingServer = assembleWaitingNode({
     ...config,
     security,
     identity: createIdentity(config, {}),
@@ -100,24 +100,24 @@ export async function awaitMembership(
     random,
     log,
   });
-  const port = createPortListener(config.listenAddress, config, {
+  const portListener = createPortListener(config.listenAddress, config, {
     listen: async (ip, portNumber): Promise<Listener> => {
-      const listener = await waiting.listen(ip, portNumber);
+      const listener = await waitingServer.listen(ip, portNumber);
       resources.defer(() => listener.close());
       onWaiting?.(formatAddress(listener));
       return listener;
     },
     log,
   });
-  await port.open();
-  resources.defer(() => port.stop());
-  resources.defer(() => waiting.node.close());
+  await portListener.open();
+  resources.defer(() => portListener.stop());
+  resources.defer(() => waitingServer.node.close());
   signal?.throwIfAborted();
   const aborted = Promise.withResolvers<never>();
   const onAbort = (): void => aborted.reject(signal?.reason);
   signal?.addEventListener("abort", onAbort);
   resources.defer(() => signal?.removeEventListener("abort", onAbort));
-  return await Promise.race([waiting.node.run(), aborted.promise]);
+  return await Promise.race([waitingServer.node.run(), aborted.promise]);
 }
 
 function createPortSecurity(

@@ -59,7 +59,8 @@ export function buildStatus(node: Dependencies, measured: Measurements): NodeSta
     ...measured,
     revision: store.revision,
     keyCount: store.keyCount,
-    clientConnections: connections.filter((one) => one.remoteHello.role === "client").length,
+    clientConnections: connections.filter((connection) => connection.remoteHello.role === "client")
+      .length,
     storageBytes: directory.sizeBytes(),
     // A `level` is the internal number of a data format. Normally, report the store's format.
     // `upgradeHold.isHeld` means that a format upgrade is waiting for `quorate finish-upgrade`. If
@@ -130,7 +131,7 @@ function skippedHashVersion(
 function memberStatuses({ roster, handshakes }: Dependencies, view: RaftView): MemberStatus[] {
   const { voters, votersOutgoing, learners } = view.configuration;
   const votingIds = new Set([...voters, ...votersOutgoing]);
-  const isIncoming = (id: NodeId): boolean =>
+  const isBecomingVoter = (id: NodeId): boolean =>
     votersOutgoing.length > 0 && voters.includes(id) && !votersOutgoing.includes(id);
   const etcdUrlField = (id: NodeId): Pick<MemberStatus, "etcdUrl"> => {
     const etcdUrl = handshakes.etcdUrlOf(id);
@@ -141,7 +142,7 @@ function memberStatuses({ roster, handshakes }: Dependencies, view: RaftView): M
     address: roster.addressOf(id) ?? "",
     voter: votingIds.has(id),
     role: memberRole(view.configuration, id),
-    ...(isIncoming(id) ? { incoming: true as const } : {}),
+    ...(isBecomingVoter(id) ? { incoming: true as const } : {}),
     ...etcdUrlField(id),
     ...(voters.includes(id) && isProvisional(id, view.configuration)
       ? { provisional: true as const }

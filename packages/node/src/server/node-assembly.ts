@@ -24,7 +24,7 @@ import { Handshakes } from "../membership/handshakes.ts";
 import { JoinHandler } from "../membership/join-handler.ts";
 import { MemberProbe } from "../membership/member-probe.ts";
 import { Membership } from "../membership/membership.ts";
-import { OriginKeeper } from "../membership/origin-keeper.ts";
+import { OriginProposer } from "../membership/origin-proposer.ts";
 import { Participation } from "../membership/participation.ts";
 import type { NodeDirectory } from "../membership/replica.ts";
 import { Roster } from "../membership/roster.ts";
@@ -593,9 +593,9 @@ export class NodeAssembly implements ServiceDependencies {
    * Creates the observer that proposes the cluster's origin if there is none yet. The origin is a
    * log record that gives the cluster a unique id and lists its initial members.
    */
-  #createOriginKeeper(): OriginKeeper {
+  #createOriginKeeper(): OriginProposer {
     const { nodeId, incarnation } = this.identity;
-    return new OriginKeeper({
+    return new OriginProposer({
       nodeId,
       incarnation,
       random: this.random,

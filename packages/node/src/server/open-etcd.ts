@@ -11,7 +11,7 @@ import { PortSecurity } from "../security/port-security.ts";
 import type { TlsMaterial } from "../security/tls-material.ts";
 import { PORT_LIMITS } from "./assembly-options.ts";
 import { connectionsPerPort } from "./descriptor-limit.ts";
-import { createPortListener } from "./listen-by-name.ts";
+import { createPortListener } from "./host-name-listener.ts";
 
 /** The listening port for etcd's API, which the setting `etcd-listen` enables. */
 export interface EtcdPortHandle {

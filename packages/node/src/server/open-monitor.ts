@@ -9,7 +9,7 @@ import type { Log } from "../reports/log.ts";
 import type { Meter } from "../reports/meter.ts";
 import type { TlsMaterial } from "../security/tls-material.ts";
 import { readDescriptorLimit } from "./descriptor-limit.ts";
-import { createPortListener } from "./listen-by-name.ts";
+import { createPortListener } from "./host-name-listener.ts";
 import type { NodeAssembly } from "./node-assembly.ts";
 
 /** The running HTTP server for metrics and health probes, which the `http-listen` setting enables. */
@@ -40,7 +40,7 @@ export async function openMonitor(
   const monitor = await createMonitor({
     ...config,
     name,
-    descriptorsMax: readDescriptorLimit(),
+    maxFileDescriptors: readDescriptorLimit(),
     budget,
     expiringCredentials: () => tls?.expiring ?? [],
     clock,

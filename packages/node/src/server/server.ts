@@ -43,7 +43,7 @@ import { awaitMembership, awaitRecovery } from "./await-membership.ts";
 import { connectionsPerPort } from "./descriptor-limit.ts";
 import { FailureBoundary } from "./failure-boundary.ts";
 import { handOver } from "./hand-over.ts";
-import { type ListenByName, createPortListener } from "./listen-by-name.ts";
+import { type HostNameListener, createPortListener } from "./host-name-listener.ts";
 import { NodeAssembly } from "./node-assembly.ts";
 import { createMemoryBudget } from "./open-budget.ts";
 import { openDirectory } from "./open-directory.ts";
@@ -268,7 +268,7 @@ export class QuorateServer {
   /** With `autoJoin`, repeats this node's join request until the node has fully joined the cluster. */
   #joiner: Joiner | null = null;
   #failure: Error | null = null;
-  #listener: ListenByName | null = null;
+  #listener: HostNameListener | null = null;
   #stopped: Promise<void> | null = null;
 
   /** Only {@link startServer} calls this. */

@@ -44,7 +44,7 @@ export class DebugRequests implements DriverObserver<KvResult> {
   readonly #node: ServiceDependencies;
   readonly #trace: NodeTrace | null;
   /** The disk sync latencies that each Measure request in progress has collected. */
-  readonly #syncLatencyWindows = new Set<LatencyWindow>();
+  readonly #activeMeasurements = new Set<LatencyWindow>();
 
   constructor(node: ServiceDependencies, trace: NodeTrace | null) {
     this.#trace = trace;
@@ -56,7 +56,7 @@ export class DebugRequests implements DriverObserver<KvResult> {
   }
 
   onPersisted(_batch: unknown, durationMs: number): void {
-    for (const syncLatencies of this.#syncLatencyWindows) syncLatencies.add(durationMs);
+    for (const syncLatencies of this.#activeMeasurements) syncLatencies.add(durationMs);
   }
 
   /** Injects the requested fault into this node. */
@@ -101,7 +101,7 @@ export class DebugRequests implements DriverObserver<KvResult> {
   measure({ requestId, durationMs }: MeasureRequest, done: (result: Result) => void): void {
     if (
       durationMs > MEASUREMENT_DURATION_MAX_MS ||
-      this.#syncLatencyWindows.size >= CONCURRENT_MEASUREMENTS_MAX
+      this.#activeMeasurements.size >= CONCURRENT_MEASUREMENTS_MAX
     ) {
       const message = `a node runs at most ${CONCURRENT_MEASUREMENTS_MAX} measurements at a time, each for at most ${MEASUREMENT_DURATION_MAX_MS} ms`;
       done({ code: "invalid", message });
@@ -110,7 +110,7 @@ export class DebugRequests implements DriverObserver<KvResult> {
     const { clock, wallMs } = this.#node;
     const syncLatencies = new LatencyWindow();
     const endMs = clock.nowMs() + durationMs;
-    this.#syncLatencyWindows.add(syncLatencies);
+    this.#activeMeasurements.add(syncLatencies);
     const probe = (loopDelayMaxMs: number | null): void => {
       const nowMs = clock.nowMs();
       if (nowMs < endMs) {
@@ -119,7 +119,7 @@ export class DebugRequests implements DriverObserver<KvResult> {
         );
         return;
       }
-      this.#syncLatencyWindows.delete(syncLatencies);
+      this.#activeMeasurements.delete(syncLatencies);
       const [syncP50Ms = null, syncMaxMs = null] = syncLatencies.percentiles([50, 100], nowMs);
       done({
         type: "MeasureReply",

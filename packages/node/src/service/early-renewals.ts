@@ -7,12 +7,12 @@ import type { ServiceDependencies } from "./member-parts.ts";
  * A callback that receives the TTL of each lease that a keep-alive is guaranteed to renew once its
  * log entry is applied.
  */
-type OnCertainRenewals = (ttls: ReadonlyMap<LeaseId, number>) => void;
+type GuaranteedRenewalsCallback = (ttls: ReadonlyMap<LeaseId, number>) => void;
 
-interface Renewal {
+interface PendingKeepAlive {
   readonly term: Term;
   readonly proposedAtMs: number;
-  readonly onCertain: OnCertainRenewals;
+  readonly onRenewalsGuaranteed: GuaranteedRenewalsCallback;
 }
 
 /**
@@ -34,7 +34,7 @@ const SCAN_BYTES_PER_STEP = 64 * 1024;
 export class EarlyRenewals {
   readonly #node: ServiceDependencies;
   /** The keep-alives that await a result, by log index, oldest first. */
-  readonly #pendingRenewals = new Map<LogIndex, Renewal>();
+  readonly #pendingRenewals = new Map<LogIndex, PendingKeepAlive>();
   #scanBytesLeft = 0;
   /* The look-ahead state: the last scanned index, and the effects of the entries up to it. */
   #scannedIndex = 0;
@@ -50,10 +50,10 @@ export class EarlyRenewals {
    * Tracks the keep-alive that was just appended to the log. Returns a function that stops the
    * tracking, to be called once the keep-alive has an outcome.
    */
-  add(onCertain: OnCertainRenewals): () => void {
+  add(onRenewalsGuaranteed: GuaranteedRenewalsCallback): () => void {
     const { driver, clock } = this.#node;
     const { lastLogIndex: index, currentTerm: term } = driver.view();
-    const renewal = { term, proposedAtMs: clock.nowMs(), onCertain };
+    const renewal = { term, proposedAtMs: clock.nowMs(), onRenewalsGuaranteed };
     this.#pendingRenewals.set(index, renewal);
     return () => {
       if (this.#pendingRenewals.get(index) === renewal) this.#pendingRenewals.delete(index);
@@ -83,7 +83,7 @@ export class EarlyRenewals {
    * Scans the entries up to `index`. Returns false if it stopped early, for example after
    * `SCAN_BYTES_PER_STEP`. The driver's next step then resumes the scan.
    */
-  #scanUpTo(index: LogIndex, { term, onCertain }: Renewal): boolean {
+  #scanUpTo(index: LogIndex, { term, onRenewalsGuaranteed }: PendingKeepAlive): boolean {
     while (this.#scannedIndex < index) {
       const entry = this.#node.driver.entryAt(this.#scannedIndex + 1);
       if (entry === null || this.#scanBytesLeft < 0) return false;
@@ -93,7 +93,9 @@ export class EarlyRenewals {
       const command = decodeCommand(entry.data);
       this.#recordEffects(command, entry.index);
       if (entry.index === index && entry.term === term && command.kind === "leaseKeepAlive") {
-        onCertain(this.#ttlsOfCertainRenewals(command.leaseIds, command.principal ?? null));
+        onRenewalsGuaranteed(
+          this.#ttlsOfGuaranteedRenewals(command.leaseIds, command.principal ?? null),
+        );
       }
     }
     return true;
@@ -107,7 +109,7 @@ export class EarlyRenewals {
     if (changesAccess) this.#accessChangedAtIndex = index;
   }
 
-  #ttlsOfCertainRenewals(
+  #ttlsOfGuaranteedRenewals(
     ids: readonly LeaseId[],
     principal: Principal | null,
   ): Map<LeaseId, number> {

@@ -14,11 +14,11 @@ import type { ServiceDependencies } from "./member-parts.ts";
 import type { ReadRequests, ScheduleRead } from "./reads/read-requests.ts";
 import type { Refusal } from "./refusal.ts";
 
-type Done = (result: ClientReply | Refusal) => void;
+type ReplyCallback = (result: ClientReply | Refusal) => void;
 
 interface KeepAlive {
   readonly request: LeaseKeepAliveRequest;
-  readonly done: Done;
+  readonly done: ReplyCallback;
   /** The authenticated sender of the request, if any. */
   readonly principal: Principal | null;
 }
@@ -57,7 +57,11 @@ export class LeaseRequests {
    * Resets a lease to its full TTL. Concurrent keep-alives from the same user (`principal`) share a
    * log entry.
    */
-  keepAlive(request: LeaseKeepAliveRequest, done: Done, principal: Principal | null): void {
+  keepAlive(
+    request: LeaseKeepAliveRequest,
+    done: ReplyCallback,
+    principal: Principal | null,
+  ): void {
     const refusal = this.#checkCanServe() ?? this.#node.disk.writeRefusal();
     if (refusal !== null) {
       done(refusal);
@@ -67,7 +71,11 @@ export class LeaseRequests {
     if (!this.#isScheduled) this.#scheduleBatch(0);
   }
 
-  timeToLive(request: LeaseTimeToLiveRequest, done: Done, whenWritable?: ScheduleRead): void {
+  timeToLive(
+    request: LeaseTimeToLiveRequest,
+    done: ReplyCallback,
+    whenWritable?: ScheduleRead,
+  ): void {
     const { requestId, leaseId, keysAfter } = request;
     this.#whenUpToDateOnLeader(done, whenWritable, () => {
       const { store, clusterClock } = this.#node;
@@ -101,7 +109,11 @@ export class LeaseRequests {
    * Lists the ids of all leases. `acceptsJoined` means that the client can decode the ids from one
    * concatenated string. `isJoined` selects that encoding for the reply.
    */
-  list({ requestId, acceptsJoined }: LeasesRequest, done: Done, whenWritable?: ScheduleRead): void {
+  list(
+    { requestId, acceptsJoined }: LeasesRequest,
+    done: ReplyCallback,
+    whenWritable?: ScheduleRead,
+  ): void {
     this.#whenUpToDateOnLeader(done, whenWritable, () => {
       const { store } = this.#node;
       const leases = store.leases().map(({ id }) => id);
@@ -111,7 +123,7 @@ export class LeaseRequests {
   }
 
   #whenUpToDateOnLeader(
-    done: Done,
+    done: ReplyCallback,
     whenWritable: ScheduleRead | undefined,
     read: () => void,
   ): void {
@@ -155,9 +167,9 @@ export class LeaseRequests {
     const { proposer, store } = this.#node;
     const leaseIds = [...new Set(group.map(({ request }) => request.leaseId))];
     const unanswered = new Set(group);
-    let cancelEarlyRenewal = (): void => undefined;
+    let cancelEarlyReply = (): void => undefined;
     const settle = (outcome: ProposalOutcome<KvResult>): void => {
-      cancelEarlyRenewal();
+      cancelEarlyReply();
       for (const { request, done } of unanswered) done(replyFor(request, outcome));
       unanswered.clear();
     };
@@ -165,7 +177,7 @@ export class LeaseRequests {
     // If the proposal was refused at once, every keep-alive has its reply, and there is no log
     // entry to wait for.
     if (unanswered.size === 0) return;
-    cancelEarlyRenewal = this.earlyRenewals.add((ttls) => {
+    cancelEarlyReply = this.earlyRenewals.add((ttls) => {
       for (const keepAlive of unanswered) {
         const { requestId, leaseId } = keepAlive.request;
         const ttlMs = ttls.get(leaseId);

@@ -8,8 +8,8 @@ import type {
 } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
 import type { MemoryBudget } from "../budget/memory-budget.ts";
-import type { SharedStatus, StreamSink } from "../reports/subscription.ts";
-import { shareStatus, Subscription } from "../reports/subscription.ts";
+import type { CachedStatusGetter, StreamSink } from "../reports/subscription.ts";
+import { cacheStatus, Subscription } from "../reports/subscription.ts";
 import type { AccessControl } from "./access/access-control.ts";
 import { reducedStatus } from "./access/reduced-status.ts";
 import type { BackupRequests } from "./backup/backup-requests.ts";
@@ -69,7 +69,7 @@ export class NodeService {
   readonly #node: Dependencies;
   readonly #replyMemory: ReplyMemory;
   readonly #watches: WatchRequests;
-  readonly #status: SharedStatus;
+  readonly #status: CachedStatusGetter;
 
   constructor(node: Dependencies) {
     this.#node = node;
@@ -77,7 +77,7 @@ export class NodeService {
     this.progress = node.progress;
     this.#replyMemory = new ReplyMemory(node);
     this.#watches = new WatchRequests(node.watches, node.store);
-    this.#status = shareStatus(() => node.status(), node.clock);
+    this.#status = cacheStatus(() => node.status(), node.clock);
     this.maxTxnOps = node.config.storeLimits.maxTxnOps ?? LIMITS.transactionOperations.value;
   }
 
@@ -122,8 +122,7 @@ export class NodeService {
     context: RequestContext,
     reply: ReplyCallback,
   ): void {
-    const serve = (accountedReply: ReplyCallback): void =>
-      this.#route(request, context, accountedReply);
+    const serve = (onReply: ReplyCallback): void => this.#route(request, context, onReply);
     this.#replyMemory.admit(
       request,
       context,

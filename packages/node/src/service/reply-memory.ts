@@ -130,14 +130,14 @@ export class ReplyMemory {
     const memory = this.#memoryOf(allocation);
     // Give the reply to an application command priority when memory is short. Unlike a
     // transaction's reply, it cannot be rebuilt if the client retries.
-    const isCommand = reply.type === "ApplyReply";
+    const isApplicationCommand = reply.type === "ApplyReply";
     const memoryRefusal = memory.tryCharge(
       "pending",
       excessBytes,
-      allocation.isEssential || isCommand,
+      allocation.isEssential || isApplicationCommand,
     );
     if (memoryRefusal === null) {
-      if (isCommand) this.#paceCommands(excessBytes);
+      if (isApplicationCommand) this.#paceCommands(excessBytes);
       if (allocation.temporaryAccount === null) memory.release("pending", excessBytes);
       return null;
     }

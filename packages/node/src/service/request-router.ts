@@ -28,7 +28,7 @@ import type { Refusal } from "./refusal.ts";
 import { StoreQuota } from "./writes/store-quota.ts";
 import type { WriteRequest } from "./writes/write-requests.ts";
 import { WriteRequests } from "./writes/write-requests.ts";
-import { WorkWindow } from "./writes/work-window.ts";
+import { ExpensiveWriteThrottle } from "./writes/expensive-write-throttle.ts";
 import { WriteWindow } from "./writes/write-window.ts";
 
 /** A request that has exactly one reply, as opposed to a stream. */
@@ -66,9 +66,9 @@ export class RequestRouter {
    * Delays writes while too many bytes are in flight, or while the log grows too much during a
    * snapshot.
    */
-  readonly #writeWindow: WriteWindow;
+  readonly #writeBytesLimiter: WriteWindow;
   /** Delays writes that are expensive to apply, so that they do not hold up other users' writes. */
-  readonly #workWindow: WorkWindow;
+  readonly #applyCostLimiter: ExpensiveWriteThrottle;
   /**
    * The handler for each request type. The `Found` and `Upload` requests bootstrap a new cluster,
    * so a node that is already a member refuses them.
@@ -159,8 +159,8 @@ export class RequestRouter {
     const { config, clock, store } = node;
     this.#node = node;
     this.#quota = new StoreQuota(store, config.storeLimits, node.backups);
-    this.#writeWindow = new WriteWindow(node);
-    this.#workWindow = new WorkWindow(node);
+    this.#writeBytesLimiter = new WriteWindow(node);
+    this.#applyCostLimiter = new ExpensiveWriteThrottle(node);
     this.#reads = new ReadRequests(node);
     this.#queries = new QueryRequests(node, this.#reads);
     this.#readPacer = new ReadPacer(store, clock);
@@ -204,8 +204,8 @@ export class RequestRouter {
 
   /** Call when the caller has disconnected. */
   release(context: RequestContext): void {
-    this.#workWindow.release(context);
-    this.#writeWindow.release(context);
+    this.#applyCostLimiter.release(context);
+    this.#writeBytesLimiter.release(context);
   }
 
   /** Calls `reply` once, now or later. */
@@ -305,28 +305,29 @@ export class RequestRouter {
     const { caller } = context;
     // A transaction with too many operations will be refused. So do not estimate its cost, or copy
     // it into the queue for expensive writes.
-    const isTooLong = request.type === "Txn" && this.#writes.tooManyOpsRefusal(request) !== null;
-    const work = isTooLong ? null : this.#workWindow.estimateWork(request, caller);
-    if (work !== null) this.#writeThroughWorkWindow(request, reply, work, context);
-    else if (this.#writeWindow.tryAdmit(request, caller)) {
+    const hasTooManyOps =
+      request.type === "Txn" && this.#writes.tooManyOpsRefusal(request) !== null;
+    const applyCost = hasTooManyOps ? null : this.#applyCostLimiter.estimateWork(request, caller);
+    if (applyCost !== null) this.#writeWithCostLimit(request, reply, applyCost, context);
+    else if (this.#writeBytesLimiter.tryAdmit(request, caller)) {
       this.#propose(request, reply, context, caller);
-    } else this.#writeThroughWriteWindow(request, reply, context, caller);
+    } else this.#writeWithBytesLimit(request, reply, context, caller);
   }
 
-  #writeThroughWorkWindow(
+  #writeWithCostLimit(
     request: WriteRequest,
     reply: Reply,
-    work: number,
+    applyCost: number,
     context: RequestContext,
   ): void {
     const { caller } = context;
     const propose = (admitted: WriteRequest, trackedReply: Reply): void =>
-      this.#writeThroughWriteWindow(admitted, trackedReply, context, caller);
-    this.#workWindow.add({ request, reply, propose }, work, context);
+      this.#writeWithBytesLimit(admitted, trackedReply, context, caller);
+    this.#applyCostLimiter.add({ request, reply, propose }, applyCost, context);
   }
 
   /** `caller` is passed separately, because `context.caller` may change while the request waits. */
-  #writeThroughWriteWindow(
+  #writeWithBytesLimit(
     request: WriteRequest,
     reply: Reply,
     context: RequestContext,
@@ -337,7 +338,7 @@ export class RequestRouter {
       if (refusal === null) this.#propose(admitted, trackedReply, context, caller);
       else trackedReply(errorReply(this.#node, admitted.requestId, refusal));
     };
-    this.#writeWindow.add({ request, reply, propose, context }, caller);
+    this.#writeBytesLimiter.add({ request, reply, propose, context }, caller);
   }
 
   #checkQuota(request: WriteRequest): Refusal | null {

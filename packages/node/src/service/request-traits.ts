@@ -96,7 +96,7 @@ interface Traits<Request, Copy = Request> {
    * Whether this is a key or lease request that only the leader serves. The revision in the reply
    * is then that of the leader's store.
    */
-  readonly usesLeadersStore: boolean;
+  readonly isServedFromLeaderStore: boolean;
 
   /** Estimates how many bytes the request may add to the state on disk. */
   readonly addedBytes: (request: Request) => number;
@@ -128,7 +128,7 @@ const DEFAULT_TRAITS: SharedTraits = {
   isReadOnly: false,
   isScan: false,
   isReplySlowToBuild: false,
-  usesLeadersStore: false,
+  isServedFromLeaderStore: false,
   addedBytes: () => 0,
   growsStore: false,
   estimateApplyWork: null,
@@ -137,10 +137,10 @@ const READ: SharedTraits = { ...DEFAULT_TRAITS, isReadOnly: true };
 const LARGE_READ: SharedTraits = { ...READ, replyBytes: () => ASSUMED_REPLY_BYTES };
 const LEASE_READ: SharedTraits = {
   ...READ,
-  usesLeadersStore: true,
+  isServedFromLeaderStore: true,
   reservesReplyMemory: "ifForwarded",
 };
-const WRITE: SharedTraits = { ...DEFAULT_TRAITS, usesLeadersStore: true };
+const WRITE: SharedTraits = { ...DEFAULT_TRAITS, isServedFromLeaderStore: true };
 
 const pendingBytesWithFrame = (_request: unknown, bodyBytes: number): number =>
   REQUEST_OVERHEAD_BYTES + bodyBytes;

@@ -96,7 +96,7 @@ export class DataVolume implements Volume {
   reclaim(): void {
     this.#snapshots.dropIdlePart();
     this.#snapshots.releaseLost();
-    this.#disk.freeRemovedNow();
+    this.#disk.freeRemovedFilesNow();
     this.#shrinkLog();
   }
 

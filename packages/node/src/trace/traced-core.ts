@@ -153,10 +153,10 @@ export class TracedCore extends RaftCore {
     return this.#recordResult(super.transferLeadership(target));
   }
 
-  override snapshotTaken(index: LogIndex, keepsTrailing = true): SnapshotPoint | null {
+  override snapshotTaken(index: LogIndex, keepsTrailingEntries = true): SnapshotPoint | null {
     this.#sink.beforeInput?.();
-    this.#sink.cells.push("snapshotTaken", index, ...(keepsTrailing ? [] : [false]), END);
-    return this.#recordResult(super.snapshotTaken(index, keepsTrailing));
+    this.#sink.cells.push("snapshotTaken", index, ...(keepsTrailingEntries ? [] : [false]), END);
+    return this.#recordResult(super.snapshotTaken(index, keepsTrailingEntries));
   }
 
   override snapshotChunkStored(chunk: SnapshotChunk, nextOffset: number): void {

@@ -51,7 +51,7 @@ export class AddressCandidates {
    * was last reached, or of {@link preferred} if it was never reached. A refused connection there
    * means that the peer's process has exited. Any other candidate may simply be a wrong address.
    */
-  isPrimary(address: string): boolean {
+  isBelievedToListenAt(address: string): boolean {
     return address === (this.#lastReachedAddress ?? this.preferred);
   }
 

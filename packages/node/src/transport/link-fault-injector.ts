@@ -8,7 +8,7 @@ type Direction = LinkFault["direction"];
 const RANDOM_RESOLUTION = 1_000_000;
 
 /** The delayed messages of one link, in the order in which they were sent. */
-interface Queue {
+interface DelayQueue {
   readonly waiting: { dueMs: number; readonly deliver: () => void }[];
   timer: Timer | null;
   isDelivering: boolean;
@@ -22,7 +22,7 @@ export class LinkFaultInjector {
   #rules: readonly LinkFault[] = [];
   readonly #rulesByLink = new Map<string, LinkFault & { readonly jitterMs?: number }>();
   /** The delayed messages, by link. A link without delayed messages has no entry. */
-  readonly #queues = new Map<string, Queue>();
+  readonly #queues = new Map<string, DelayQueue>();
 
   /** @param delayMs the delay of the links that have no rule. */
   constructor(clock: Clock, random: Random, delayMs = 0) {
@@ -95,8 +95,8 @@ export class LinkFaultInjector {
 
   #enqueue(
     link: string,
-    existingQueue: Queue | undefined,
-    message: Queue["waiting"][number],
+    existingQueue: DelayQueue | undefined,
+    message: DelayQueue["waiting"][number],
   ): void {
     const queue = existingQueue ?? { waiting: [], timer: null, isDelivering: false };
     this.#queues.set(link, queue);
@@ -104,7 +104,7 @@ export class LinkFaultInjector {
     if (queue.timer === null && !queue.isDelivering) this.#schedule(link, queue);
   }
 
-  #schedule(link: string, queue: Queue): void {
+  #schedule(link: string, queue: DelayQueue): void {
     const first = queue.waiting[0];
     if (first === undefined) {
       this.#queues.delete(link);
@@ -123,7 +123,7 @@ export class LinkFaultInjector {
    * Delivers the messages that are due by `untilMs`. Checks before each message whether the link is
    * cut, because delivering the previous one may have changed the rules.
    */
-  #deliverUntil(link: string, queue: Queue, untilMs: number): void {
+  #deliverUntil(link: string, queue: DelayQueue, untilMs: number): void {
     if (queue.isDelivering) return;
     queue.timer?.cancel();
     queue.timer = null;

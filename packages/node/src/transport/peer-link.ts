@@ -55,7 +55,7 @@ export interface PeerLinkOptions {
    * Identifies the peer process whose connection this node last accepted. Null if the peer has
    * never connected.
    */
-  readonly currentPeerBoot: () => PeerBoot | null;
+  readonly currentPeerProcess: () => PeerBoot | null;
   /** Validates the Hello that the dialed node replied with. */
   readonly validate: (hello: Hello) => HelloRefused | null;
   readonly limits: PeerLinkLimits;
@@ -102,7 +102,7 @@ export class PeerLink {
    * True after the connection is lost, until a redial either succeeds or finds the peer's port
    * closed.
    */
-  #isLossUnresolved = false;
+  #isCheckingIfPeerExited = false;
   /** The latest handshake rejection, until a connection succeeds. */
   #refusal: HelloRefused | null = null;
   /** The latest rejection that came from this node. */
@@ -171,7 +171,7 @@ export class PeerLink {
    * changed.
    */
   dialNow(): void {
-    this.#stopTrying();
+    this.#cancelDialAndBackoff();
     this.#dial();
   }
 
@@ -193,7 +193,7 @@ export class PeerLink {
    * whether the peer advertised an address that has not been tried. If this link is still connected
    * to an earlier process of the peer, that connection is closed.
    */
-  onAdmitted(isNewAddress: boolean): void {
+  onInboundConnectionAccepted(isNewAddress: boolean): void {
     const connection = this.#connection;
     if (connection === null && isNewAddress) this.dialNow();
     else if (connection === null || this.#isCurrentPeerProcess(connection)) this.skipBackoff();
@@ -225,7 +225,7 @@ export class PeerLink {
   }
 
   /** Fault injection: makes the current connection drop all messages in the given directions. */
-  setCut(cutDirections: CutDirections): void {
+  setCutDirections(cutDirections: CutDirections): void {
     this.#connection?.lose(cutDirections);
   }
 
@@ -242,12 +242,12 @@ export class PeerLink {
 
   close(): void {
     this.#isOpen = false;
-    this.#stopTrying();
+    this.#cancelDialAndBackoff();
     this.#connection?.close();
     this.#connection = null;
   }
 
-  #stopTrying(): void {
+  #cancelDialAndBackoff(): void {
     this.#redialTimer?.cancel();
     this.#redialTimer = null;
     const attempt = this.#dialAttempt;
@@ -338,7 +338,7 @@ export class PeerLink {
     connection.lose(cutDirections());
     addressCandidates.markReached(connection.remoteAddress);
     this.#dialRounds.resetBackoff();
-    this.#isLossUnresolved = false;
+    this.#isCheckingIfPeerExited = false;
     this.#refusal = null;
     this.#reportedErrors.clear();
     if (!this.#isRepeatingHandshake) events.onConnected(connection);
@@ -349,7 +349,7 @@ export class PeerLink {
 
   #onConnectionLost(): void {
     this.#connection = null;
-    this.#isLossUnresolved = true;
+    this.#isCheckingIfPeerExited = true;
     this.#quickRedials = 0;
     this.#options.events.onDown(false);
     this.dialNow();
@@ -360,7 +360,7 @@ export class PeerLink {
     this.#dialAttempt = null;
     if (this.#isRepeatingHandshake) {
       this.#isRepeatingHandshake = false;
-      this.#isLossUnresolved = true;
+      this.#isCheckingIfPeerExited = true;
       events.onDown(false);
     }
     if (this.#connection !== null) {
@@ -369,14 +369,14 @@ export class PeerLink {
     }
     if (
       error.kind === "refused" &&
-      this.#isLossUnresolved &&
-      addressCandidates.isPrimary(address)
+      this.#isCheckingIfPeerExited &&
+      addressCandidates.isBelievedToListenAt(address)
     ) {
-      this.#isLossUnresolved = false;
+      this.#isCheckingIfPeerExited = false;
       events.onDown(true);
     }
     const mayBeExiting =
-      this.#isLossUnresolved && (error.kind === "reset" || error.kind === "closed");
+      this.#isCheckingIfPeerExited && (error.kind === "reset" || error.kind === "closed");
     if (mayBeExiting && this.#quickRedials < QUICK_REDIALS_MAX) {
       this.#quickRedials += 1;
       this.#redialAfter(1);
@@ -412,7 +412,7 @@ export class PeerLink {
    * started from a copy of its data directory.
    */
   #isCurrentPeerProcess({ remoteHello }: Connection): boolean {
-    return isSameServer(remoteHello, this.#options.currentPeerBoot());
+    return isSameServer(remoteHello, this.#options.currentPeerProcess());
   }
 
   /**

@@ -7,7 +7,7 @@ import { AddressCandidates } from "./address-candidates.ts";
 
 export interface PeerOptions extends Omit<
   PeerLinkOptions,
-  "peer" | "hello" | "addressCandidates" | "currentPeerBoot"
+  "peer" | "hello" | "addressCandidates" | "currentPeerProcess"
 > {
   readonly id: NodeId;
   readonly addresses: PeerAddresses;
@@ -45,7 +45,7 @@ export class Peer {
    * Identifies the run ("boot") of the peer's process from which this node last accepted a
    * connection. Null if the peer has never connected.
    */
-  #lastAdmittedIdentity: PeerBoot | null = null;
+  #lastAcceptedBoot: PeerBoot | null = null;
   #snapshotLink: PeerLink | null = null;
   #isClosed = false;
 
@@ -70,14 +70,14 @@ export class Peer {
   /** Called when this node has checked the peer's `hello` and accepted its inbound connection. */
   onAdmitted(hello: Hello): void {
     const { advertiseAddress, incarnation, bootNumber, bootId } = hello;
-    this.#lastAdmittedIdentity = {
+    this.#lastAcceptedBoot = {
       incarnation: incarnation ?? "",
       bootNumber: bootNumber ?? 0,
       bootId,
     };
     const isNewAddress =
       advertiseAddress !== null && this.#addressCandidates.markAdvertised(advertiseAddress);
-    for (const link of this.links) link.onAdmitted(isNewAddress);
+    for (const link of this.links) link.onInboundConnectionAccepted(isNewAddress);
   }
 
   /** Sends on the snapshot connection, which is opened on first use. */
@@ -103,7 +103,7 @@ export class Peer {
       ...this.#options,
       addressCandidates: this.#addressCandidates,
       peer: id,
-      currentPeerBoot: () => this.#lastAdmittedIdentity,
+      currentPeerProcess: () => this.#lastAcceptedBoot,
       hello: () => helloTo(id, bulk),
       limits: bulk ? { ...limits, queueMaxBytes: bulkMaxBytes } : limits,
       events: bulk ? NO_EVENTS : events,

@@ -188,7 +188,7 @@ export class TcpTransport implements Transport {
     for (const [id, peer] of this.#peers) {
       const isHealed = previouslyCutOff.has(id) && !this.isCutOff(id);
       for (const link of peer.links) {
-        link.setCut(this.#cutDirections(id));
+        link.setCutDirections(this.#cutDirections(id));
         if (isHealed) link.skipBackoff();
       }
     }

@@ -12,7 +12,7 @@ function setUp() {
     let opened = 0;
     for (; opened < wanted && clients.admits({ kind, name }); opened++) {
       const id = `${name} ${++count}`;
-      clients.add({ ownerKind: () => ({ kind, name }), disconnect: () => void closed.push(id) });
+      clients.add({ currentOwner: () => ({ kind, name }), disconnect: () => void closed.push(id) });
     }
     return opened;
   };

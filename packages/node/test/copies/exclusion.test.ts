@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { TestContext } from "node:test";
 import { BOOT_NUMBER_SETTLE_MS } from "../../../sim/src/copies/copy-faults.ts";
-import { CopiedDiskSite, installImage } from "../../../sim/src/copies/copied-disk-site.ts";
+import { CopiedDiskCluster, installImage } from "../../../sim/src/copies/copied-disk-cluster.ts";
 import { simAddress } from "../../../sim/src/network/sim-fabric.ts";
 
-async function startSite(t: TestContext, size: number): Promise<CopiedDiskSite> {
-  const site = new CopiedDiskSite(1, size);
+async function startSite(t: TestContext, size: number): Promise<CopiedDiskCluster> {
+  const site = new CopiedDiskCluster(1, size);
   site.testbed.promiseLoop.start();
   t.after(() => site.testbed.promiseLoop.stop());
   site.startAll();
@@ -19,7 +19,7 @@ async function startSite(t: TestContext, size: number): Promise<CopiedDiskSite> 
 // Rules: 36
 test("a node whose disk is rolled back to a one-node configuration stops leading for good once it meets the other members", async (t) => {
   const site = await startSite(t, 1);
-  const { leadingHost: first } = site;
+  const { leaderHost: first } = site;
   const image = first.data.copy();
   // After the revert it leads this next term again.
   await site.restart(first);
@@ -52,7 +52,7 @@ test("a node whose disk is rolled back to a one-node configuration stops leading
 
 test("when both followers' disks are rolled back to old copies, the cluster bans the followers and keeps the leader", async (t) => {
   const site = await startSite(t, 3);
-  const { leadingHost: leader } = site;
+  const { leaderHost: leader } = site;
   const images = site.peersOf(leader).map((host) => ({ host, image: host.data.copy() }));
   await site.writeNewKeys(2);
   for (const { host, image } of images) installImage(host, image);
@@ -73,7 +73,7 @@ test("when both followers' disks are rolled back to old copies, the cluster bans
 
 test("fork detection: a restarted node's first handshake reports its last committed revision", async (t) => {
   const site = await startSite(t, 3);
-  const { leadingHost: leader } = site;
+  const { leaderHost: leader } = site;
   for (const follower of site.peersOf(leader)) {
     await site.restart(follower);
     await site.untilHealthy();

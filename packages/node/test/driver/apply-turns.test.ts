@@ -154,7 +154,7 @@ test("EntryApplier: installing a snapshot discards the backlog of unapplied entr
   const applier = createApplier(machine);
   applier.applyBatch(entriesOf([UPGRADE, ...loadCommands(), ...times(20, () => SCAN)]), null);
   assert.ok(applier.hasBacklog);
-  applier.supersededBySnapshot(100, null);
+  applier.onSnapshotInstallStarted(100, null);
   assert.ok(!applier.hasBacklog);
 });
 

@@ -117,7 +117,7 @@ function createIdleBench(): Bench & { readonly hear: () => void } {
       quietTicks = Math.max(0, quietTicks - 1);
       log.push(process.nowMs());
     },
-    quietTickReceiver: {
+    quietTickHooks: {
       quietTicks: () => quietTicks,
       onSkipped: (count) => {
         quietTicks -= count;

@@ -11,7 +11,7 @@ import {
   DAY_MS,
   revocationList,
   issueTestCertificate,
-  TODAY_MS,
+  REAL_NOW_MS,
 } from "@quorate/testkit/outside-ca";
 import { TOKEN_IDLE_MS, TOKEN_LIFETIME_MS, Tokens } from "../../src/api/etcd/tokens/tokens.ts";
 import type { TlsCredentials } from "../../src/security/tls-identity.ts";
@@ -21,7 +21,12 @@ const ALICE = { kind: "user", name: "alice", credential: { kind: "password", ver
 
 /** A node's tokens, and the state that they depend on. */
 function nodeWith(current: TlsCredentials) {
-  const state = { tls: { current }, members: ["n1", "n2.5f01c2"], origin: "o1", nowMs: TODAY_MS };
+  const state = {
+    tls: { current },
+    members: ["n1", "n2.5f01c2"],
+    origin: "o1",
+    nowMs: REAL_NOW_MS,
+  };
   const tokens = new Tokens({
     clusterId: "test",
     tls: state.tls,

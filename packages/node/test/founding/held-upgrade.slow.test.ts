@@ -14,7 +14,7 @@ import {
 import { resultOrError } from "../../../sim/src/clients/sim-program.ts";
 import { simBackup } from "../../../sim/src/founding/sim-backup.ts";
 import type { SimNode } from "../../../sim/src/machine/sim-node.ts";
-import type { SimSite } from "../../../sim/src/founding/sim-site.ts";
+import type { SimBootstrapHosts } from "../../../sim/src/founding/sim-bootstrap-hosts.ts";
 import { SimProcess } from "../../../sim/src/machine/sim-process.ts";
 import { SimStack } from "../../../sim/src/network/sim-stack.ts";
 import { founded, type ThreeHosts, threeHosts, wipe } from "./sites.ts";
@@ -39,7 +39,7 @@ async function heldCluster(t: TestContext, seed = 1): Promise<ThreeHosts> {
   return three;
 }
 
-function untilAll(site: SimSite, format: number, isUpgradeHeld: boolean): Promise<void> {
+function untilAll(site: SimBootstrapHosts, format: number, isUpgradeHeld: boolean): Promise<void> {
   return site.until(`format ${format} on every host`, () =>
     site.hosts.every((host) => {
       const status = host.status();
@@ -49,8 +49,8 @@ function untilAll(site: SimSite, format: number, isUpgradeHeld: boolean): Promis
 }
 
 async function refusalOf(
-  site: SimSite,
-  send: Parameters<SimSite["requestWithRetries"]>[0],
+  site: SimBootstrapHosts,
+  send: Parameters<SimBootstrapHosts["requestWithRetries"]>[0],
 ): Promise<string> {
   const { result } = await site.requestWithRetries(async (client) => ({
     result: await resultOrError(send(client)),

@@ -3,14 +3,14 @@ import { test } from "node:test";
 import { RequestError } from "@quorate/client/lib";
 import { sampled } from "@quorate/testkit/scale";
 import type { SimNode } from "../../../sim/src/machine/sim-node.ts";
-import type { SimInit, SimSite } from "../../../sim/src/founding/sim-site.ts";
+import type { SimInit, SimBootstrapHosts } from "../../../sim/src/founding/sim-bootstrap-hosts.ts";
 import { SIM_AUTO_REPLACE_MS } from "../../../sim/src/founding/host-group.ts";
 import { failed, founded, memberIds, succeeded, threeHosts, wipe } from "./sites.ts";
 
 const isReserved = ({ volume }: SimNode): boolean => (volume.record?.reservations.length ?? 0) > 0;
 
 /** Runs an `init` that is cut off from `hosts` once all nodes have accepted their reservations. */
-async function initCutFrom(site: SimSite, hosts: readonly SimNode[]): Promise<SimInit> {
+async function initCutFrom(site: SimBootstrapHosts, hosts: readonly SimNode[]): Promise<SimInit> {
   site.startAll();
   await site.testbed.runFor(100);
   const run = site.init(30_000);

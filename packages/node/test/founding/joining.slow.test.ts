@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { configurationOf } from "@quorate/wire";
 import type { SimNode } from "../../../sim/src/machine/sim-node.ts";
-import type { SimSite } from "../../../sim/src/founding/sim-site.ts";
+import type { SimBootstrapHosts } from "../../../sim/src/founding/sim-bootstrap-hosts.ts";
 import { SIM_AUTO_REPLACE_MS } from "../../../sim/src/founding/host-group.ts";
 import { founded, memberIds, threeHosts, wipe } from "./sites.ts";
 
@@ -13,7 +13,7 @@ function idOf({ volume }: SimNode): string {
 }
 
 /** Kills `host` as soon as the leader has admitted it, so that it cannot catch up. */
-async function killWhenAdmitted(site: SimSite, host: SimNode): Promise<void> {
+async function killWhenAdmitted(site: SimBootstrapHosts, host: SimNode): Promise<void> {
   site.onNonMemberWrite = (written) => {
     if (written === host && host.volume.member !== null) site.testbed.after(0, () => host.crash());
   };
@@ -22,7 +22,7 @@ async function killWhenAdmitted(site: SimSite, host: SimNode): Promise<void> {
   site.onNonMemberWrite = () => undefined;
 }
 
-function hostOfLeader(site: SimSite): SimNode {
+function hostOfLeader(site: SimBootstrapHosts): SimNode {
   const host = site.hosts.find((one) => idOf(one) === site.leaderStatus()?.nodeId);
   assert.ok(host !== undefined);
   return host;

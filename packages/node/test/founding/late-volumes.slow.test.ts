@@ -4,13 +4,13 @@ import { test } from "node:test";
 import type { RequestError } from "@quorate/client/lib";
 import type { SimNode } from "../../../sim/src/machine/sim-node.ts";
 import { SIM_AUTO_REPLACE_MS } from "../../../sim/src/founding/host-group.ts";
-import { SimSite } from "../../../sim/src/founding/sim-site.ts";
+import { SimBootstrapHosts } from "../../../sim/src/founding/sim-bootstrap-hosts.ts";
 import { founded, memberIds, succeeded, wipe } from "./sites.ts";
 
 const LONG_MS = 3 * SIM_AUTO_REPLACE_MS;
 
-async function foundedWith(t: TestContext, size: number): Promise<SimSite> {
-  const site = new SimSite(1, size);
+async function foundedWith(t: TestContext, size: number): Promise<SimBootstrapHosts> {
+  const site = new SimBootstrapHosts(1, size);
   site.testbed.promiseLoop.start();
   t.after(() => site.testbed.promiseLoop.stop());
   site.startAll();
@@ -27,20 +27,20 @@ function bootLate(host: SimNode): () => void {
   return () => host.mount(volume);
 }
 
-async function untilNeedsOperator(site: SimSite, host: SimNode): Promise<string> {
+async function untilNeedsOperator(site: SimBootstrapHosts, host: SimNode): Promise<string> {
   const text = (): string => host.waitingStatus()?.text ?? "";
   await site.until("it waits for an operator", () => text().includes("an operator must confirm"));
   return text();
 }
 
-function provisionalIds(site: SimSite): string[] {
+function provisionalIds(site: SimBootstrapHosts): string[] {
   return (
     site.leaderStatus()?.members.flatMap(({ id, provisional }) => (provisional ? id : [])) ?? []
   );
 }
 
 /** Restarts every node, after enough writes for a snapshot to hold the configuration. */
-async function restartFromSnapshots(site: SimSite): Promise<void> {
+async function restartFromSnapshots(site: SimBootstrapHosts): Promise<void> {
   await site.until("the configuration is in every snapshot", () =>
     site.hosts.every((host) => {
       const status = host.status();

@@ -8,7 +8,7 @@ import { Dialer } from "@quorate/wire/net";
 import { sampled } from "@quorate/testkit/scale";
 import { simBackup } from "../../../sim/src/founding/sim-backup.ts";
 import type { SimNode } from "../../../sim/src/machine/sim-node.ts";
-import type { SimInit, SimSite } from "../../../sim/src/founding/sim-site.ts";
+import type { SimInit, SimBootstrapHosts } from "../../../sim/src/founding/sim-bootstrap-hosts.ts";
 import { SIM_AUTO_REPLACE_MS } from "../../../sim/src/founding/host-group.ts";
 import { SimProcess } from "../../../sim/src/machine/sim-process.ts";
 import { SimStack } from "../../../sim/src/network/sim-stack.ts";
@@ -32,7 +32,7 @@ function blankHosts(t: TestContext, backup: UploadSource | null, seed = 1): Thre
   return three;
 }
 
-async function dayOf(site: SimSite): Promise<string> {
+async function dayOf(site: SimBootstrapHosts): Promise<string> {
   const { found } = await site.requestWithRetries((client) => client.get("day"));
   return Buffer.from(found?.value ?? []).toString();
 }
@@ -43,7 +43,7 @@ function originOf({ volume }: SimNode) {
 
 /** Runs a restore, and calls `strike` once, just after a node has made `step` durable. */
 async function injectFaultAt(
-  site: SimSite,
+  site: SimBootstrapHosts,
   step: string,
   strike: (host: SimNode, run: SimInit) => void,
 ): Promise<SimInit> {
@@ -58,7 +58,7 @@ async function injectFaultAt(
   return run;
 }
 
-function kill(site: SimSite, { process, machine }: SimInit): void {
+function kill(site: SimBootstrapHosts, { process, machine }: SimInit): void {
   process.kill();
   site.testbed.streams.takeHostDown(machine, true);
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { FoundingReport } from "../../../sim/src/founding/founding-run.ts";
-import { simulateFounding } from "../../../sim/src/founding/founding-run.ts";
+import type { BootstrapReport } from "../../../sim/src/founding/founding-run.ts";
+import { simulateBootstrap } from "../../../sim/src/founding/founding-run.ts";
 import { simulateLateVolumes } from "../../../sim/src/founding/late-volume-run.ts";
 import { founded } from "./sites.ts";
 
@@ -9,9 +9,9 @@ const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
 const LAST_SEED = IS_LONG ? 100 : 2;
 
 test("bootstrap simulation: when disks are wiped, the nodes still end up as one healthy cluster that has every acknowledged write", async () => {
-  const reports: FoundingReport[] = [];
+  const reports: BootstrapReport[] = [];
   for (let seed = 1; seed <= LAST_SEED; seed++) {
-    const report = await simulateFounding(seed).catch((cause: unknown) => {
+    const report = await simulateBootstrap(seed).catch((cause: unknown) => {
       throw new Error(`seed ${seed}: ${String(cause)}`, { cause });
     });
     reports.push(report);
@@ -23,12 +23,12 @@ test("bootstrap simulation: when disks are wiped, the nodes still end up as one 
     );
   }
   if (!IS_LONG) return;
-  assert.equal((await simulateFounding(2)).digest, reports[1]?.digest, "a seed does not repeat");
+  assert.equal((await simulateBootstrap(2)).digest, reports[1]?.digest, "a seed does not repeat");
 });
 
 test("bootstrap simulation: when several restores race, the cluster ends up with the data of exactly one backup", async () => {
   for (let seed = 1; seed <= (IS_LONG ? LAST_SEED : 1); seed++) {
-    await simulateFounding(seed, null, true).catch((cause: unknown) => {
+    await simulateBootstrap(seed, null, true).catch((cause: unknown) => {
       throw new Error(`seed ${seed}: ${String(cause)}`, { cause });
     });
   }

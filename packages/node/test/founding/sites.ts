@@ -3,10 +3,10 @@ import type { TestContext } from "node:test";
 import type { InitResult } from "@quorate/wire/founding";
 import { InitError } from "@quorate/wire/founding";
 import type { SimNode } from "../../../sim/src/machine/sim-node.ts";
-import { SimSite } from "../../../sim/src/founding/sim-site.ts";
+import { SimBootstrapHosts } from "../../../sim/src/founding/sim-bootstrap-hosts.ts";
 
 export interface ThreeHosts {
-  readonly site: SimSite;
+  readonly site: SimBootstrapHosts;
   readonly n1: SimNode;
   readonly n2: SimNode;
   readonly n3: SimNode;
@@ -14,7 +14,7 @@ export interface ThreeHosts {
 
 /** Three simulated hosts with blank disks, not started yet. */
 export function threeHosts(t: TestContext, seed = 1): ThreeHosts {
-  const site = new SimSite(seed, 3);
+  const site = new SimBootstrapHosts(seed, 3);
   site.testbed.promiseLoop.start();
   t.after(() => site.testbed.promiseLoop.stop());
   const [n1, n2, n3] = site.hosts;
@@ -53,6 +53,6 @@ export function wipe(...hosts: readonly SimNode[]): void {
   }
 }
 
-export function memberIds(site: SimSite): string[] {
+export function memberIds(site: SimBootstrapHosts): string[] {
   return site.leaderStatus()?.members.map(({ id }) => id) ?? [];
 }

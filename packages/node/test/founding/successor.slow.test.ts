@@ -65,7 +65,7 @@ test("when a new cluster replaces an old one, the old daemons exit and refuse to
   await client.put("colour", "old");
   const origin = await originAt(client, first.address);
   for (const node of others) await originAt(client, node.address);
-  for (const node of cluster.nodes) node.allowExit();
+  for (const node of cluster.nodes) node.treatExitAsExpected();
   await first.terminate();
 
   const successor = await startSuccessor(t, first.address, origin);

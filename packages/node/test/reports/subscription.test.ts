@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { NodeEvent, NodeStatus, StreamMessage } from "@quorate/wire";
 import { EventRing } from "../../src/reports/event-ring.ts";
 import { LatencyWindow } from "../../src/reports/latency-window.ts";
-import { shareStatus, Subscription } from "../../src/reports/subscription.ts";
+import { cacheStatus, Subscription } from "../../src/reports/subscription.ts";
 import { SimClock } from "../server/sim-clock.ts";
 
 const EVENT: Omit<NodeEvent, "sequence"> = {
@@ -193,10 +193,10 @@ test("LatencyWindow: returns nearest-rank percentiles of the newest samples, or 
   assert.deepEqual(window.percentiles([100], 500), [900]);
 });
 
-test("shareStatus: returns the cached status while it is younger than the caller's maximum age", () => {
+test("cacheStatus: returns the cached status while it is younger than the caller's maximum age", () => {
   const clock = new SimClock();
   let commitIndex = 0;
-  const status = shareStatus(() => ({ commitIndex: ++commitIndex }) as NodeStatus, clock);
+  const status = cacheStatus(() => ({ commitIndex: ++commitIndex }) as NodeStatus, clock);
   const told = [status(50), status(50), status(0)];
   clock.pass(50);
   told.push(status(51), status(50));

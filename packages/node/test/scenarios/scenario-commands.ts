@@ -71,11 +71,11 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   isolate: (cluster, line) => cluster.isolate(...line.words),
   heal: (cluster) => cluster.heal(),
   "slow-disk": (cluster, line) => {
-    for (const id of line.words) cluster.server(id).diskPace = "whenTold";
+    for (const id of line.words) cluster.server(id).diskWriteTiming = "whenTold";
   },
   "fast-disk": (cluster, line) => {
     for (const id of line.words) {
-      cluster.server(id).diskPace = "atOnce";
+      cluster.server(id).diskWriteTiming = "atOnce";
       cluster.server(id).step(() => undefined);
     }
   },

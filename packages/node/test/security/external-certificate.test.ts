@@ -7,7 +7,7 @@ import {
   DAY_MS,
   revocationList,
   issueTestCertificate,
-  TODAY_MS,
+  REAL_NOW_MS,
 } from "@quorate/testkit/outside-ca";
 import { checkTlsMaterial } from "../../src/security/tls-material.ts";
 import { WatchedFiles } from "./watched-files.ts";
@@ -44,7 +44,7 @@ test("external CA: a node accepts a chain with an intermediate CA and a revocati
   const { certificateExpiresAtMs, caExpiresAtMs, crlExpiresAtMs } = material.facts;
   assert.deepEqual(
     [certificateExpiresAtMs, caExpiresAtMs, crlExpiresAtMs],
-    [365, 1000, 50].map((days) => TODAY_MS + days * DAY_MS),
+    [365, 1000, 50].map((days) => REAL_NOW_MS + days * DAY_MS),
   );
   files.wallMs += 2 * DAY_MS;
   await files.poll();
@@ -72,7 +72,7 @@ test("external CA: a certificate that is not yet valid is loaded once its validi
   for (const [name, text] of Object.entries(filesOf(next))) files.write(name, text);
   await files.poll();
   assert.match(material.warnings.join(), /is valid only from/u);
-  files.wallMs = TODAY_MS;
+  files.wallMs = REAL_NOW_MS;
   files.monotonicMs += 60_000;
   await files.poll();
   assert.equal(material.current.cert, next.cert);
@@ -90,7 +90,7 @@ test("external CA: a new revocation list takes effect, even if it revokes this n
 
 test("external CA: a node warns of upcoming expiry, except for a fresh short-lived certificate", async (t) => {
   const warningsOf = (files: Record<string, string>): Promise<string[]> =>
-    checkTlsMaterial(new WatchedFiles(t, files).config, TODAY_MS);
+    checkTlsMaterial(new WatchedFiles(t, files).config, REAL_NOW_MS);
   assert.deepEqual(await warningsOf(filesOf(await nodeWith({ validityDays: [-1, 1] }))), []);
   const ca = await issueTestCertificate({ name: "ca", isCa: true, validityDays: [-900, 179] });
   const leaf = await nodeWith({ issuer: ca, validityDays: [-300, 29] });

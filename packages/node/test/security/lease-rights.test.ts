@@ -155,6 +155,9 @@ test("leases: while a large write is partly applied, a repeated permission check
   leases.keysBeforePendingWrite = new Map([["1", new Set(Array(100).keys())]]);
   let count = 0;
   const passes = (): boolean => ++count > 0;
-  assert.ok(leases.everyKey("1", passes, passes) && leases.everyKey("1", passes, passes));
+  assert.ok(
+    leases.isEveryKeyPermitted("1", passes, passes) &&
+      leases.isEveryKeyPermitted("1", passes, passes),
+  );
   assert.equal(count, 100);
 });

@@ -5,15 +5,15 @@ import { test } from "node:test";
 import { inspect } from "node:util";
 import * as pki from "@quorate/wire/pki";
 
-import { DAY_MS, TODAY_MS } from "@quorate/testkit/outside-ca";
+import { DAY_MS, REAL_NOW_MS } from "@quorate/testkit/outside-ca";
 import type { TlsMaterial } from "../../src/security/tls-material.ts";
 import { checkTlsMaterial } from "../../src/security/tls-material.ts";
 import { WatchedFiles } from "./watched-files.ts";
 
 const HOUR_MS = 3_600_000;
 const KEY = "cluster-key";
-const old = await pki.createClusterKey("prod", { validFromMs: TODAY_MS - 100 * DAY_MS });
-const rotated = await pki.rotateClusterKey(old, { validFromMs: TODAY_MS - DAY_MS });
+const old = await pki.createClusterKey("prod", { validFromMs: REAL_NOW_MS - 100 * DAY_MS });
+const rotated = await pki.rotateClusterKey(old, { validFromMs: REAL_NOW_MS - DAY_MS });
 const [OLD, ROTATED] = [pki.serializeClusterKey(old), pki.serializeClusterKey(rotated)];
 
 function periodOf(material: TlsMaterial): number[] {
@@ -29,7 +29,7 @@ test("cluster key: a node issues its own certificate from a key file with a BOM 
     new X509Certificate(material.current.cert).subjectAltName,
     "URI:quorate://prod/node/n1, DNS:a.example, DNS:db.example, IP Address:10.0.0.5",
   );
-  assert.deepEqual(periodOf(material), [TODAY_MS - HOUR_MS, TODAY_MS + 30 * DAY_MS]);
+  assert.deepEqual(periodOf(material), [REAL_NOW_MS - HOUR_MS, REAL_NOW_MS + 30 * DAY_MS]);
   assert.deepEqual([material.current.ca, material.isExternal, files.warned], [old.ca, false, []]);
   assert.notEqual(material.current.key, old.key);
   assert.doesNotMatch(inspect(material, { depth: 9 }) + JSON.stringify(material), /PRIVATE/u);
@@ -136,7 +136,7 @@ test("cluster key: a node warns daily when its CA expires within 180 days, and a
 test("cluster key: a world-readable key file and a CA that is not yet valid each cause a warning", async (t) => {
   const files = new WatchedFiles(t, { [KEY]: OLD });
   fs.chmodSync(files.path(KEY), 0o644);
-  const warnings = await checkTlsMaterial(files.config, TODAY_MS - 101 * DAY_MS);
+  const warnings = await checkTlsMaterial(files.config, REAL_NOW_MS - 101 * DAY_MS);
   assert.match(warnings.join("\n"), /every user of this machine can read.*\n.*correct the clock/u);
 });
 
@@ -144,7 +144,7 @@ test("cluster key: a node refuses to start with an unusable key file, and says w
   const files = new WatchedFiles(t, { [KEY]: OLD });
   files.wallMs = old.signer.expiresAtMs;
   await files.assertRefused(KEY, /expired on/u);
-  files.wallMs = TODAY_MS;
+  files.wallMs = REAL_NOW_MS;
   const texts: readonly (readonly [string | Uint8Array, RegExp])[] = [
     [
       pki.serializeClusterKey(await pki.createClusterKey("test")),

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import type { Connection, TlsMaterial } from "@quorate/wire/net";
 import { systemStack } from "@quorate/wire/net";
 import { createClusterKey, issueNodeCertificate, issueUserCertificate } from "@quorate/wire/pki";
-import { TODAY_MS } from "@quorate/testkit/outside-ca";
+import { REAL_NOW_MS } from "@quorate/testkit/outside-ca";
 import { GENEROUS_MS, until } from "@quorate/testkit/eventually";
 import { DurableFlags, type VersionedFlags } from "../../src/security/durable-flags.ts";
 import {
@@ -12,7 +12,7 @@ import {
   PortSecurity,
   type PortSecurityOptions,
 } from "../../src/security/port-security.ts";
-import { TrustCheck } from "../../src/security/trust-check.ts";
+import { CertificateChainVerifier } from "../../src/security/certificate-chain-verifier.ts";
 import type { PeerBoot } from "../../src/transport/peer-admission.ts";
 import { clientHello, RawClient } from "../server/raw-client.ts";
 import { KEY } from "./secure-servers.ts";
@@ -153,13 +153,19 @@ test("PortSecurity: a rejected certificate is logged once a minute, with the rem
   assert.match(own.warnings[0] ?? "", /not signed by a trusted CA.*use the new key/u);
 });
 
-test("TrustCheck: appending an unrelated trusted certificate does not make a chain trusted", async () => {
+test("CertificateChainVerifier: appending an unrelated trusted certificate does not make a chain trusted", async () => {
   const other = await createClusterKey("test");
   const der = (pem: string): Buffer => Buffer.from(pem.replaceAll(/-----.*-----/gu, ""), "base64");
-  const check = new TrustCheck({ ca: [other.signer.certificate] });
-  assert.equal(check.accepts([N1.cert, N1.ca, other.signer.certificate].map(der), TODAY_MS), false);
-  assert.equal(check.accepts([N1.cert, other.signer.certificate].map(der), TODAY_MS), false);
-  assert.equal(new TrustCheck({ ca: [N1.ca] }).accepts([der(N1.cert)], TODAY_MS), true);
+  const check = new CertificateChainVerifier({ ca: [other.signer.certificate] });
+  assert.equal(
+    check.accepts([N1.cert, N1.ca, other.signer.certificate].map(der), REAL_NOW_MS),
+    false,
+  );
+  assert.equal(check.accepts([N1.cert, other.signer.certificate].map(der), REAL_NOW_MS), false);
+  assert.equal(
+    new CertificateChainVerifier({ ca: [N1.ca] }).accepts([der(N1.cert)], REAL_NOW_MS),
+    true,
+  );
 });
 
 test("DurableFlags: replaying old log entries after a restart does not roll back the persisted TLS and authentication settings", () => {

@@ -8,13 +8,13 @@ import {
   DAY_MS,
   revocationList,
   issueTestCertificate,
-  TODAY_MS,
+  REAL_NOW_MS,
 } from "@quorate/testkit/outside-ca";
 import { checkExternalCertificate } from "../../src/security/external-certificate.ts";
 import { OpenConnections, type TrackedConnection } from "../../src/security/open-connections.ts";
 import { RevocationList } from "../../src/security/revocation-list.ts";
 import { trialHandshake } from "../../src/security/trial-handshake.ts";
-import { TrustCheck } from "../../src/security/trust-check.ts";
+import { CertificateChainVerifier } from "../../src/security/certificate-chain-verifier.ts";
 import { SimClock } from "../server/sim-clock.ts";
 
 const root = await issueTestCertificate({ name: "root", isCa: true, serial: "01" });
@@ -36,10 +36,10 @@ function accepts(
   cas: readonly CertificateAndKey[],
   crl: string[],
 ): boolean {
-  const check = new TrustCheck({ ca: cas.map(({ cert }) => cert), crl });
+  const check = new CertificateChainVerifier({ ca: cas.map(({ cert }) => cert), crl });
   return check.accepts(
     chain.map(({ cert }) => derOf(cert)),
-    TODAY_MS,
+    REAL_NOW_MS,
   );
 }
 
@@ -179,7 +179,7 @@ test("trust: a revoked CA does not regain trust by being cross-signed by its own
 test("trust: when a CA has two certificates of its own, a client stays connected until both are revoked or expired", async () => {
   const [leaf, twin] = [await leafOf(middle, "07"), await twinOfMiddle([-1, 1])];
   const clock = new SimClock();
-  const state = { wallMs: TODAY_MS, isOpen: true, reload: (): void => undefined };
+  const state = { wallMs: REAL_NOW_MS, isOpen: true, reload: (): void => undefined };
   const tls = {
     current: { ...leaf, ca: [root, twin, middle].map(({ cert }) => cert), crl: [] as string[] },
     onChange: (reload: () => void) => {
@@ -266,7 +266,7 @@ test("trust: a node's chain lists the currently valid CA certificate first and o
   const { credentials } = await checkExternalCertificate(
     files.map((file) => ({ ...file, isWorldReadable: false })),
     holder,
-    TODAY_MS,
+    REAL_NOW_MS,
   );
   assert.equal(credentials.cert, leaf.cert + middle.cert + next.cert);
 });

@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 
-import { TODAY_MS } from "@quorate/testkit/outside-ca";
+import { REAL_NOW_MS } from "@quorate/testkit/outside-ca";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { ConfigError } from "../../src/config/config-error.ts";
 import { parseNodeConfig } from "../../src/config/node-config.ts";
@@ -15,7 +15,7 @@ export class WatchedFiles {
   readonly folder: string;
   readonly config: TlsConfig;
   readonly warned: string[] = [];
-  wallMs = TODAY_MS;
+  wallMs = REAL_NOW_MS;
   monotonicMs = 0;
   changes = 0;
   /** The pending poll. */

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Listener } from "@quorate/wire/net";
 import { dial, HostResolver, listen } from "@quorate/wire/net";
-import { ListenByName, OwnHostNameError } from "../../src/server/listen-by-name.ts";
+import { HostNameListener, OwnHostNameError } from "../../src/server/host-name-listener.ts";
 import { SimulatedNetwork } from "../harness/simulated-network.ts";
 import { clientHello } from "./raw-client.ts";
 
@@ -26,7 +26,7 @@ class ListenFixture extends SimulatedNetwork {
   peerAddresses: string[] = [];
   readonly lines: string[] = [];
   listener: Listener | null = null;
-  readonly port: ListenByName;
+  readonly port: HostNameListener;
 
   constructor(t: TestContext) {
     super();
@@ -36,7 +36,7 @@ class ListenFixture extends SimulatedNetwork {
         ? Promise.reject(Object.assign(new Error("ENOTFOUND"), { code: "ENOTFOUND" }))
         : Promise.resolve(this.record);
     const note = (_fields: unknown, text?: unknown): void => void this.lines.push(String(text));
-    this.port = new ListenByName({
+    this.port = new HostNameListener({
       address: { host: "own.test", port: 0 },
       advertiseAddress: "own.test:7001",
       peerAddresses: () => this.peerAddresses,

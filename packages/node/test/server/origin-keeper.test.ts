@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Hello, NodeId, Origin } from "@quorate/wire";
 import { configurationOf, ORIGIN_CAPABILITY } from "@quorate/wire";
-import { OriginKeeper } from "../../src/membership/origin-keeper.ts";
+import { OriginProposer } from "../../src/membership/origin-proposer.ts";
 import { viewOf } from "../model/checkers/view-of.ts";
 
 type Answer = Pick<Hello, "incarnation" | "capabilities" | "origin">;
@@ -14,7 +14,7 @@ const LEADER = viewOf({ role: "leader", configuration: VOTERS });
 /** The origins that n1 creates when the other members send these hellos. */
 function mintedWith(answers: Readonly<Record<NodeId, Answer>>, view = LEADER): Origin[] {
   const minted: Origin[] = [];
-  const keeper = new OriginKeeper({
+  const keeper = new OriginProposer({
     nodeId: "n1",
     incarnation: "own",
     random: { below: () => 0xab },

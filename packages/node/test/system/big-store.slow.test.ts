@@ -44,7 +44,7 @@ test(`big store: with ${KEYS} keys of 256 bytes, a new member joins from a snaps
   });
 
   const beganMs = realTimeMs();
-  const newcomer = await cluster.launchJoining();
+  const newcomer = await cluster.launchJoiningNode();
   const { id, address } = newcomer;
   await client.changeMembers({ kind: "add", id, address, asLearner: false });
   const member = await eventually(

@@ -43,7 +43,7 @@ async function change(client: QuorateClient, wanted: MembersChange): Promise<voi
 
 /** Starts one more node, adds it, and waits until it votes. */
 async function grow(cluster: Daemons, client: QuorateClient): Promise<Daemon> {
-  const newcomer = await cluster.launchJoining();
+  const newcomer = await cluster.launchJoiningNode();
   const { id, address } = newcomer;
   await change(client, { kind: "add", id, address, asLearner: false });
   await settledWith(cluster, (voters) => voters.includes(id));
@@ -100,12 +100,12 @@ test("membership: no acknowledged write is lost when a cluster grows from 3 to 5
     return status.retired ? status : null;
   });
   assert.notEqual(left.role, "leader");
-  await cluster.retire(leader);
+  await cluster.stopRemovedNode(leader);
   await written(WRITES_BETWEEN);
   const last = cluster.otherThan(leader);
   await change(client, { kind: "remove", id: last.id });
   await settledWith(cluster, (voters) => !voters.includes(last.id));
-  await cluster.retire(last);
+  await cluster.stopRemovedNode(last);
   await written(WRITES_BETWEEN);
   await writer.stop();
 
@@ -164,7 +164,7 @@ async function killLeaderAt(
   await client.put(`before ${phase}`, "1");
   const leader = await cluster.waitForLeader();
   const victim = cluster.otherThan(leader);
-  const place = await cluster.launchJoining();
+  const place = await cluster.launchJoiningNode();
   // Two voters change at once: a new one comes in the place of a follower (joint consensus).
   const wanted = { kind: "replace", id: victim.id, withId: place.id } as const;
   let isAlive = true;
@@ -204,7 +204,7 @@ async function killLeaderAt(
   if (!isFinished && statuses.some(({ nodeId }) => nodeId === place.id)) {
     await change(client, { kind: "remove", id: place.id });
   }
-  await cluster.retire(isFinished ? victim : place);
+  await cluster.stopRemovedNode(isFinished ? victim : place);
 }
 
 // Rules: 36
@@ -230,7 +230,7 @@ test("membership: a node wiped with rm -rf is refused, and can be replaced by a 
   }
   await change(client, { kind: "remove", id: wiped.id });
   await settledWith(cluster, (voters) => !voters.includes(wiped.id));
-  await cluster.retire(wiped);
+  await cluster.stopRemovedNode(wiped);
   const successor = await grow(cluster, client);
   const statuses = await cluster.waitForConvergence();
   assert.equal(statuses.length, 3);

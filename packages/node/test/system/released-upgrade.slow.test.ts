@@ -129,7 +129,7 @@ testWithRelease(
 
     await readsLargeValues(today, released);
 
-    const { id, address } = await cluster.launchJoining();
+    const { id, address } = await cluster.launchJoiningNode();
     const added = today.changeMembers({ kind: "add", id, address, asLearner: false });
     await assert.rejects(
       added,

@@ -104,7 +104,7 @@ test("members can be added and removed during a rolling upgrade", { skip }, asyn
     await cluster.waitForConvergence();
   };
   await upgrade(cluster.node("n1"));
-  const newcomer = await cluster.launchJoining();
+  const newcomer = await cluster.launchJoiningNode();
   const { id, address } = newcomer;
   await client.changeMembers(add(id, address));
   await eventually(`${id} to vote`, async () => {
@@ -113,7 +113,7 @@ test("members can be added and removed during a rolling upgrade", { skip }, asyn
   });
   await upgrade(newcomer);
   await client.changeMembers({ kind: "remove", id: "n2" });
-  await cluster.retire(cluster.node("n2"));
+  await cluster.stopRemovedNode(cluster.node("n2"));
   const { configurationIndex } = await cluster.status(await cluster.waitForLeader());
   await upgrade(cluster.node("n3"));
   await eventually("the lineage to get its origin", async () => {

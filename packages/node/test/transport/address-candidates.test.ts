@@ -33,5 +33,8 @@ test("AddressCandidates: the configured address stays preferred, even if the pee
   candidates.updateGivenAddresses({ configured: "a:1", startup: null });
   candidates.markReached("s:1");
   assert.equal(candidates.preferred, "a:1");
-  assert.deepEqual([candidates.isPrimary("s:1"), candidates.isPrimary("a:1")], [true, false]);
+  assert.deepEqual(
+    [candidates.isBelievedToListenAt("s:1"), candidates.isBelievedToListenAt("a:1")],
+    [true, false],
+  );
 });

@@ -3,14 +3,14 @@ import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 import { nodeNames } from "../campaign/simulation-plan.ts";
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import { LockLedger } from "../checkers/lock-ledger.ts";
-import { PermitLedger } from "../checkers/permit-ledger.ts";
+import { PermitChecker } from "../checkers/permit-checker.ts";
 import { SimLockUser } from "../clients/sim-lock-user.ts";
 import { SimPermitUser } from "../clients/sim-permit-user.ts";
 import { resultOrError, SimProgram } from "../clients/sim-program.ts";
 import { HEALTHY_STREAMS } from "../network/stream-faults.ts";
 import { ApplicationFaults } from "./application-faults.ts";
 import { checkBusyLockHolder } from "./busy-holder.ts";
-import { CommandLedger } from "./command-ledger.ts";
+import { CommandChecker } from "./command-checker.ts";
 import { Deployment } from "./deployment.ts";
 import { checkOutages } from "./outage-check.ts";
 import { SimApplication } from "./sim-application.ts";
@@ -49,11 +49,11 @@ const LOCK_ACQUISITIONS_AFTER_FAULTS = 15;
  */
 export async function runApplications(testbed: Testbed, plan: SimulationPlan): Promise<void> {
   testbed.coverage.add("applicationRuns");
-  const commandLedger: CommandLedger = new CommandLedger(() => cluster.lineages.length);
+  const commandLedger: CommandChecker = new CommandChecker(() => cluster.lineages.length);
   const { cluster, neighbour } = deploy(testbed, plan, commandLedger);
   const deployments = [cluster, neighbour];
   let locks = new LockLedger();
-  let permits = new PermitLedger();
+  let permits = new PermitChecker();
   cluster.onChange = (event) => {
     const { type, kv } = event;
     permits.onChange(event);
@@ -92,7 +92,7 @@ export async function runApplications(testbed: Testbed, plan: SimulationPlan): P
     watchers: caches.map((cache) => cache.program),
     onClusterReplaced: () => {
       locks = new LockLedger();
-      permits = new PermitLedger();
+      permits = new PermitChecker();
     },
   });
   await testbed.runFor(faults.startDelayMs + (plan.faultPhaseUs / 1000) * FAULT_TIME_FACTOR);
@@ -127,7 +127,7 @@ async function checkOneExtraScenario(testbed: Testbed): Promise<void> {
   } else if (testbed.random.fork("lacks a founder").chance(MISSING_INITIAL_MEMBER_CHANCE)) {
     await checkMissingInitialMember(testbed);
   } else {
-    await checkForeignNode(testbed);
+    await checkClientRejectsForeignCluster(testbed);
   }
 }
 
@@ -136,7 +136,7 @@ async function checkOneExtraScenario(testbed: Testbed): Promise<void> {
  * own cluster is stopped, and the foreign cluster then starts at one of the client's three
  * endpoints.
  */
-async function checkForeignNode(testbed: Testbed): Promise<void> {
+async function checkClientRejectsForeignCluster(testbed: Testbed): Promise<void> {
   const ownCluster = new Deployment(testbed, { name: "own", hosts: ["own1", "own2", "own3"] });
   ownCluster.start();
   const { endpoints } = ownCluster;
@@ -199,7 +199,7 @@ async function checkMissingInitialMember(testbed: Testbed): Promise<void> {
 function deploy(
   testbed: Testbed,
   plan: SimulationPlan,
-  commandLedger: CommandLedger,
+  commandLedger: CommandChecker,
 ): Record<"cluster" | "neighbour", Deployment> {
   const random = testbed.random.fork("deployments");
   const size = plan.configuration.voters.length;

@@ -68,14 +68,14 @@ export async function checkBusyLockHolder(
  * the new leader.
  */
 async function checkConnectsWhileBusy(testbed: Testbed, program: SimProgram): Promise<void> {
-  let isServed = false;
+  let hasReadSucceeded = false;
   const unblock = program.blockEventLoop(LONG_LOOP_BLOCK_MS);
   program.run(async () => {
     const reply = await resultOrError(program.client.get("busy", { timeoutMs: CONNECT_LIMIT_MS }));
-    isServed = !(reply instanceof RequestError);
+    hasReadSucceeded = !(reply instanceof RequestError);
   });
   requireInvariant(
-    await testbed.runUntil(() => isServed, CONNECT_LIMIT_MS),
+    await testbed.runUntil(() => hasReadSucceeded, CONNECT_LIMIT_MS),
     "Liveness",
     () => `a program that blocks for ${LONG_LOOP_BLOCK_MS} ms cannot connect`,
   );

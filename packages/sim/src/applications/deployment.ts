@@ -23,7 +23,11 @@ export interface DeploymentOptions extends Partial<
    * Called whenever a node has applied an entry, after {@link Deployment.onChange} has reported the
    * entry's changes.
    */
-  readonly onApplied?: (entry: LogEntry, result: KvResult | null, machine: KvStateMachine) => void;
+  readonly onApplied?: (
+    entry: LogEntry,
+    result: KvResult | null,
+    stateMachine: KvStateMachine,
+  ) => void;
   /** Default: the nodes do not serve etcd's API. */
   readonly etcd?: {
     readonly sessionTtlMs: number;
@@ -84,11 +88,11 @@ export class Deployment {
   }
 
   /**
-   * Kills the processes of all nodes. If `hasPower` is false, their hosts also suffer a power
+   * Kills the processes of all nodes. If `hostsKeepPower` is false, their hosts also suffer a power
    * failure.
    */
-  stop(hasPower = true): void {
-    for (const server of this.#servers) server.crash(hasPower);
+  stop(hostsKeepPower = true): void {
+    for (const server of this.#servers) server.crash(hostsKeepPower);
   }
 
   /**
@@ -140,9 +144,9 @@ export class Deployment {
   #createServersForLineage(members: readonly MemberData[]): void {
     const { name, hosts, etcd } = this.#options;
     const lineageNumber = this.lineages.push(this.#lineage);
-    const initialCluster = members.map(({ id }, at) => ({
+    const initialCluster = members.map(({ id }, index) => ({
       id,
-      address: simAddress(hosts[at] ?? id),
+      address: simAddress(hosts[index] ?? id),
     }));
     const sharedSettings = {
       ...NODE_DEFAULTS,
@@ -151,10 +155,10 @@ export class Deployment {
       ...etcd,
       initialCluster,
     };
-    this.#servers = members.map((data, at) => {
-      const machine = hosts[at] ?? data.id;
-      const instanceId = `${name}-${lineageNumber}-${machine}`;
-      const perNode = { name: data.id, machine, instanceId, servesEtcd: etcd !== undefined };
+    this.#servers = members.map((data, index) => {
+      const host = hosts[index] ?? data.id;
+      const instanceId = `${name}-${lineageNumber}-${host}`;
+      const perNode = { name: data.id, machine: host, instanceId, servesEtcd: etcd !== undefined };
       return new SimNode(
         this.#testbed,
         { ...sharedSettings, ...perNode, ...this.#createRecordingHooks() },
@@ -171,19 +175,19 @@ export class Deployment {
     const lineage = this.#lineage;
     let lastRecordedRevision = 0;
     return {
-      onServing: (node, machine) => {
-        lastRecordedRevision = machine.revision;
-        lineage.record(machine, lastRecordedRevision, this.#testbed.nowMs);
+      onServing: (node, stateMachine) => {
+        lastRecordedRevision = stateMachine.revision;
+        lineage.record(stateMachine, lastRecordedRevision, this.#testbed.nowMs);
         this.#options.etcd?.onServing(node);
       },
-      createObserver: (machine) => ({
+      createObserver: (stateMachine) => ({
         onApplied: (entry, result) => {
-          const events = lineage.record(machine, lastRecordedRevision, this.#testbed.nowMs);
+          const events = lineage.record(stateMachine, lastRecordedRevision, this.#testbed.nowMs);
           for (const event of events) this.onChange(event);
-          lastRecordedRevision = machine.revision;
-          this.#options.onApplied?.(entry, result, machine);
+          lastRecordedRevision = stateMachine.revision;
+          this.#options.onApplied?.(entry, result, stateMachine);
         },
-        onSnapshotInstalled: () => (lastRecordedRevision = machine.revision),
+        onSnapshotInstalled: () => (lastRecordedRevision = stateMachine.revision),
       }),
     };
   }

@@ -1,6 +1,6 @@
 import { RequestError } from "@quorate/client/lib";
 import { resultOrError, type SimProgram } from "../clients/sim-program.ts";
-import type { CommandLedger } from "./command-ledger.ts";
+import type { CommandChecker } from "./command-checker.ts";
 
 const PAUSE_MEAN_MS = 120;
 
@@ -11,11 +11,11 @@ const PAUSE_MEAN_MS = 120;
 export class SimCommandClient {
   readonly program: SimProgram;
   acknowledgedWriteCount = 0;
-  readonly #ledger: CommandLedger;
+  readonly #ledger: CommandChecker;
   #sent = 0;
   #isActive = true;
 
-  constructor(program: SimProgram, ledger: CommandLedger) {
+  constructor(program: SimProgram, ledger: CommandChecker) {
     this.program = program;
     this.#ledger = ledger;
     program.run(() => this.#work());

@@ -11,7 +11,7 @@ const KEYS = ["a", "b", "c", "d", "e"].map((name) => `${PREFIX}${name}`);
 const AGE_CHECK_MEAN_INTERVAL_US = 100_000;
 const CATCH_UP_LIMIT_MS = 30_000;
 
-type Content = ReadonlyMap<string, string>;
+type ValuesByKey = ReadonlyMap<string, string>;
 
 /**
  * A simulated program that tests a mirror (the client library's local copy of some keys). It
@@ -28,7 +28,7 @@ export class SimMirrorUser {
    * changes that the store has applied. Rebuilding the cluster or restoring a backup starts a new
    * lineage, in which revision numbers can repeat.
    */
-  readonly #contentsByLineage = new Map<AppliedChanges, Content[]>();
+  readonly #contentsByLineage = new Map<AppliedChanges, ValuesByKey[]>();
   readonly #copyFromChanges = new Map<string, string>();
   #mirror: Mirror<string> | null = null;
   #isActive = true;
@@ -159,7 +159,7 @@ export class SimMirrorUser {
     }
   }
 
-  #requireMatchesStore(copyName: string, revision: number, content: Content): void {
+  #requireMatchesStore(copyName: string, revision: number, content: ValuesByKey): void {
     requireInvariant(
       this.#lineagesMatching(revision, content).length > 0,
       "Mirrors Match",
@@ -168,7 +168,7 @@ export class SimMirrorUser {
     );
   }
 
-  #lineagesMatching(revision: number, content: Content): AppliedChanges[] {
+  #lineagesMatching(revision: number, content: ValuesByKey): AppliedChanges[] {
     const text = formatContent(content);
     return this.#deployment.lineages.filter(
       (lineage) =>
@@ -176,7 +176,7 @@ export class SimMirrorUser {
     );
   }
 
-  #contentAt(lineage: AppliedChanges, revision: number): Content {
+  #contentAt(lineage: AppliedChanges, revision: number): ValuesByKey {
     const contents = this.#contentsByLineage.get(lineage) ?? [new Map<string, string>()];
     this.#contentsByLineage.set(lineage, contents);
     while (contents.length <= revision) {
@@ -192,10 +192,10 @@ export class SimMirrorUser {
   }
 }
 
-function readContent(mirror: Mirror<string>): Content {
+function readContent(mirror: Mirror<string>): ValuesByKey {
   return new Map(mirror.entries().map(({ key, value }) => [key, value]));
 }
 
-function formatContent(content: Content): string {
+function formatContent(content: ValuesByKey): string {
   return KEYS.map((key) => content.get(key) ?? "-").join();
 }

@@ -1,6 +1,6 @@
 import { RequestError } from "@quorate/client/lib";
 import { resultOrError, type SimProgram } from "../clients/sim-program.ts";
-import type { CommandLedger } from "./command-ledger.ts";
+import type { CommandChecker } from "./command-checker.ts";
 
 const PAUSE_MEAN_MS = 60;
 
@@ -12,11 +12,11 @@ export class SimQuerier {
   readonly program: SimProgram;
   /** Queries that were answered. */
   completionCount = 0;
-  readonly #ledger: CommandLedger;
+  readonly #ledger: CommandChecker;
   readonly #endpoints: readonly string[];
   #isActive = true;
 
-  constructor(program: SimProgram, ledger: CommandLedger) {
+  constructor(program: SimProgram, ledger: CommandChecker) {
     this.program = program;
     this.#ledger = ledger;
     this.#endpoints = [...program.client.endpoints];

@@ -121,10 +121,12 @@ export class SimServices {
       return false;
     }
     const alive = this.#instances.filter(({ registration }) => registration?.state !== "closed");
-    const holders = alive.filter(({ registration }) => registration?.state === "registered");
+    const registeredInstances = alive.filter(
+      ({ registration }) => registration?.state === "registered",
+    );
     return (
-      alive.every(({ id }) => holders.some((holder) => holder.id === id)) &&
-      holders.map(({ id, value }) => `${id}=${value}`).join() === this.#formatListing()
+      alive.every(({ id }) => registeredInstances.some((holder) => holder.id === id)) &&
+      registeredInstances.map(({ id, value }) => `${id}=${value}`).join() === this.#formatListing()
     );
   }
 

@@ -44,10 +44,10 @@ export async function checkTightBudget(testbed: Testbed): Promise<void> {
   const outcomes: WriteOutcomes = new Map();
   let activeWriters = 0;
   for (const program of heavyClients) {
-    for (let at = 0; at < CONCURRENT_WRITES_PER_CLIENT; at++) {
+    for (let writerIndex = 0; writerIndex < CONCURRENT_WRITES_PER_CLIENT; writerIndex++) {
       activeWriters += 1;
       program.run(() =>
-        sendLargeRequests(program, `${program.name}-${at}`, outcomes).then(
+        sendLargeRequests(program, `${program.name}-${writerIndex}`, outcomes).then(
           () => (activeWriters -= 1),
         ),
       );

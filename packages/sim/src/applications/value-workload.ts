@@ -11,9 +11,9 @@ import {
   EXPIRING_PREFIX,
   type ExpiringValue,
   RECEIPT_KEY,
-  ValueLedger,
+  ValueWorkloadChecker,
   VALUES_PREFIX,
-} from "./value-ledger.ts";
+} from "./value-workload-checker.ts";
 
 const ACCOUNT_NAMES = ["a", "b", "c"].map((name) => ACCOUNTS_PREFIX + name);
 const TTL_MS = 2000;
@@ -43,7 +43,7 @@ export class ValueWorkload {
   readonly programs: readonly SimProgram[];
   readonly #testbed: Testbed;
   readonly #cluster: Deployment;
-  readonly #ledger = new ValueLedger();
+  readonly #ledger = new ValueWorkloadChecker();
   #lastTransactionId = 0;
   #runningLoops = 0;
   #isActive = true;

@@ -241,15 +241,15 @@ function findEnforcedMarks(): ReadonlySet<CoverageMark> {
     [of]: minCount,
   }));
   return new Set(
-    [{}, ...prerequisites].flatMap((counts) => idleCampaign(minCount, counts).vacuousMarks()),
+    [{}, ...prerequisites].flatMap((counts) => createFakeCampaign(minCount, counts).vacuousMarks()),
   );
 }
 
 /** A fake campaign of `seeds` empty runs, whose only coverage counts are those in `coverage`. */
-function idleCampaign(seeds: number, coverage: CoverageCounts): Campaign {
+function createFakeCampaign(seeds: number, coverage: CoverageCounts): Campaign {
   const campaign = new Campaign();
   campaign.coverage.addCounts(coverage);
-  const idle = { traceHash: "", eventCount: 0, simulatedMs: 0, coverage: {}, failure: null };
-  for (let seed = 1; seed <= seeds; seed++) campaign.add({ seed, ...idle });
+  const emptyRun = { traceHash: "", eventCount: 0, simulatedMs: 0, coverage: {}, failure: null };
+  for (let seed = 1; seed <= seeds; seed++) campaign.add({ seed, ...emptyRun });
   return campaign;
 }

@@ -28,7 +28,7 @@ const LEADER_PAUSE_COUNT = 3;
 const PAUSE_GAP_US = 100_000;
 
 const REJOINS_MAX = 3;
-const CUT_OFF_US = 1_000_000;
+const PARTITION_DURATION_US = 1_000_000;
 const WAIT_AFTER_REJOIN_US = 600_000;
 /** How long a leader that receives nothing may prevent the election of another. */
 const STEP_DOWN_LIMIT_US = 30_000_000;
@@ -53,14 +53,14 @@ export async function requireBoundedLogs(
     FORCED_COMPACTION_FACTOR * snapshotThresholdBytes(snapshots.logBytes, node.snapshotBytes()) +
     SLACK_BYTES;
   const findOverLimit = (): SimNode | undefined =>
-    cluster.nodes.find((node) => node.appliedBytesAboveSnapshot() > limitBytesOf(node));
+    cluster.nodes.find((node) => node.appliedBytesSinceSnapshot() > limitBytesOf(node));
   await cluster.runUntil(() => findOverLimit() === undefined, COMPACTION_LIMIT_US);
   const node = findOverLimit();
   requireInvariant(
     node === undefined,
     "Bounded Log",
     () =>
-      `${node?.id ?? ""} keeps ${node?.appliedBytesAboveSnapshot() ?? 0} applied bytes above ` +
+      `${node?.id ?? ""} keeps ${node?.appliedBytesSinceSnapshot() ?? 0} applied bytes above ` +
       `its snapshot; the limit is ${node === undefined ? 0 : limitBytesOf(node)}`,
   );
 }
@@ -131,7 +131,7 @@ export async function checkNoDisruption(
     if (isPaused) node.pause();
     cluster.block([node], cluster.nodes);
     if (random.chance(0.7)) cluster.block(cluster.nodes, [node]);
-    await cluster.runUntil(() => false, CUT_OFF_US);
+    await cluster.runUntil(() => false, PARTITION_DURATION_US);
     cluster.unblock([node], cluster.nodes);
     cluster.unblock(cluster.nodes, [node]);
     if (isPaused) node.resume();

@@ -18,9 +18,9 @@ const VALUE_MAX_BYTES = 3900;
  * The time limit for each wait in the scenario: for a new leader, or for writes to be applied. The
  * cluster has no other load.
  */
-const STEP_LIMIT_US = 10_000_000;
-const LIVENESS_LIMIT_US = 30_000_000;
-const ROUNDS_MAX = 40;
+const WAIT_LIMIT_US = 10_000_000;
+const CATCH_UP_LIMIT_US = 30_000_000;
+const WRITE_ROUNDS_MAX = 40;
 
 /**
  * Makes a former leader install a snapshot that conflicts with its log (Raft §7). Random faults
@@ -50,7 +50,7 @@ export async function forceSnapshotConflict(
     const leader = cluster.leader();
     return leader === oldLeader ? null : leader;
   };
-  await cluster.runUntil(() => successor() !== null, STEP_LIMIT_US);
+  await cluster.runUntil(() => successor() !== null, WAIT_LIMIT_US);
   const leader = successor();
   if (leader !== null) await writer.writeUntilCompacted(leader, oldLeaderView.lastLogIndex);
   cluster.unblock([oldLeader], otherNodes);
@@ -59,7 +59,7 @@ export async function forceSnapshotConflict(
   requireInvariant(
     await cluster.runUntilCaughtUp(
       () => isCaughtUp(oldLeader, cluster.leader()),
-      LIVENESS_LIMIT_US,
+      CATCH_UP_LIMIT_US,
     ),
     "Liveness",
     () => `${oldLeader.id}, which was cut off, did not catch up from a snapshot`,
@@ -105,7 +105,7 @@ class LogFiller {
   /** Writes until `leader` has compacted the entry that follows `index`. */
   async writeUntilCompacted(leader: SimNode, index: number): Promise<void> {
     const { raft, snapshots } = this.#plan;
-    for (let round = 0; round < ROUNDS_MAX; round++) {
+    for (let round = 0; round < WRITE_ROUNDS_MAX; round++) {
       const view = leader.view();
       if (view?.role !== "leader" || view.firstLogIndex > index + 1) return;
       const entriesNeeded = index + 1 + raft.trailingEntries - view.lastLogIndex;
@@ -117,7 +117,7 @@ class LogFiller {
           this.#scheduleMembershipChange(leader),
         );
       }
-      await this.#cluster.runUntil(() => isIdle(leader), STEP_LIMIT_US);
+      await this.#cluster.runUntil(() => isIdle(leader), WAIT_LIMIT_US);
     }
   }
 

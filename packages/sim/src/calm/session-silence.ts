@@ -51,7 +51,7 @@ export function silenceClient(client: SimLibraryClient, silence: SilenceOptions)
       if (!silence.haveFaultsEnded()) action();
     });
   };
-  client.atNextWrite(() => {
+  client.onNextWrite(() => {
     later(random.exponential(SILENCE_START_DELAY_MEAN_US), () => {
       const endSilence = silence.begin();
       const ttlUs = plan.sessionTtlMs * 1000;

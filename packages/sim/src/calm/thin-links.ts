@@ -60,7 +60,7 @@ export function limitLinks(cluster: SimCluster, plan: SimulationPlan, random: Se
  * snapshot may be sent to the same receiver twice. The leader must keep its term until it is asked
  * to transfer leadership.
  */
-export async function checkThinLinks(
+export async function checkLowBandwidthLinks(
   cluster: SimCluster,
   { scope, delayUs }: BandwidthLimits,
   random: SeededRandom,
@@ -76,32 +76,35 @@ export async function checkThinLinks(
   const totalValueBytes = values.reduce((sum, { length }) => sum + length, 0);
   const putAll = (): Promise<unknown> =>
     Promise.all(values.map((value, at) => client.put(`large/${at}`, value)));
-  const putPayload = { client: totalValueBytes, leader: totalValueBytes * followers.length };
+  const expectedPutBytes = { client: totalValueBytes, leader: totalValueBytes * followers.length };
 
   const downFollower = followers.length < 2 ? null : random.pick(followers);
   const lastIndexAtCrash = downFollower?.view()?.lastLogIndex ?? 0;
   if (downFollower !== null) cluster.crash(downFollower);
   if (scope === "all" && delayUs > LAN_DELAY_MAX_US) transfers.stallLeaderOnce();
-  await transfers.check("puts", putPayload, putAll);
+  await transfers.check("puts", expectedPutBytes, putAll);
   await transfers.check("gets", { client: 0, leader: totalValueBytes }, () =>
     Promise.all(values.map((_, at) => client.get(`large/${at}`))),
   );
   if (downFollower !== null) {
     const isCompacted = (): boolean => (leader.view()?.firstLogIndex ?? 0) > lastIndexAtCrash + 1;
     for (let round = 0; round < COMPACTION_ROUNDS_MAX && !isCompacted(); round++) {
-      await transfers.check("more puts", putPayload, putAll);
+      await transfers.check("more puts", expectedPutBytes, putAll);
     }
     if (isCompacted()) cluster.coverage.add("snapshotsOverThinLinks");
     // Wait, because the leader reports a new snapshot's size a little after it compacts its log.
     await cluster.runUntil(() => false, READ_LIMIT_US);
-    const missedBytes = leader.snapshotBytes() + leader.appliedBytesAboveSnapshot();
+    const missedBytes = leader.snapshotBytes() + leader.appliedBytesSinceSnapshot();
     cluster.start(downFollower);
     await transfers.check("catching up", { client: 0, leader: missedBytes }, () =>
       Promise.resolve(),
     );
   }
-  const watchPayload = { ...putPayload, leader: putPayload.leader + totalValueBytes };
-  await transfers.check("watched puts", watchPayload, async () => {
+  const expectedWatchBytes = {
+    ...expectedPutBytes,
+    leader: expectedPutBytes.leader + totalValueBytes,
+  };
+  await transfers.check("watched puts", expectedWatchBytes, async () => {
     const { revision } = await client.put("small", "");
     const stopReading = keepReading(cluster, leader);
     await Promise.all([receiveEvents(client, revision + 1, values.length), putAll()]);

@@ -41,7 +41,7 @@ export class FaultInjector {
       ["bridge", () => this.#partitionWithBridgeNode()],
       ["isolateLeader", () => this.#isolateLeader()],
       ["transfer", () => this.#transferLeadership()],
-      ["earlyTimeout", () => this.#someNodes().forEach((node) => node.forceTimeout())],
+      ["earlyTimeout", () => this.#someNodes().forEach((node) => node.forceElectionTimeout())],
     ];
     const diskAndClockActions: readonly (readonly [Fault, () => void])[] = [
       ["diskFull", () => this.#fillDisks()],

@@ -33,7 +33,7 @@ import {
 } from "../calm/calm-checks.ts";
 import { checkMembershipChanges } from "../calm/calm-members.ts";
 import { forceSnapshotConflict } from "../calm/calm-snapshots.ts";
-import { checkThinLinks, limitLinks } from "../calm/thin-links.ts";
+import { checkLowBandwidthLinks, limitLinks } from "../calm/thin-links.ts";
 import { checkImpostorRejected } from "../calm/impostor.ts";
 import type { NodeParts } from "../machine/node-settings.ts";
 import type { SimNode } from "../machine/sim-node.ts";
@@ -149,8 +149,8 @@ function collectResult(
 /** The plan that {@link simulate} uses for this seed. */
 export function planForSeed(seed: number, overrides: PlanOverrides = {}): SimulationPlan {
   const random = createRandom(seed).fork("plan");
-  const fabric = selectScenario(overrides) === null ? overrides.fabric : "streams";
-  const randomPlan = drawPlan(random, omittedFaults(overrides), fabric);
+  const networkKind = selectScenario(overrides) === null ? overrides.fabric : "streams";
+  const randomPlan = drawPlan(random, omittedFaults(overrides), networkKind);
   return overridePlan(randomPlan, overrides);
 }
 
@@ -225,7 +225,7 @@ async function runDefaultScenario(
   // A run with low-bandwidth ("thin") links checks its bulk transfers and ends here. The checks
   // below assume local-network latency.
   if (plan.bandwidthLimits !== null) {
-    return checkThinLinks(cluster, plan.bandwidthLimits, random.fork("bulk"));
+    return checkLowBandwidthLinks(cluster, plan.bandwidthLimits, random.fork("bulk"));
   }
   await checkInvalidCallers(cluster);
   await checkImpostorRejected(cluster);
@@ -273,7 +273,7 @@ function startAllClients(
     const writers = startSessionlessClients(cluster, plan, random);
     const otherClients = [
       ...startSessionClients(cluster, plan, random),
-      ...startStoreUsers(cluster, plan, random),
+      ...startEtcdStyleClients(cluster, plan, random),
     ];
     const watchers = startWatchers(cluster, plan, random);
     return {
@@ -294,7 +294,7 @@ function startAllClients(
   });
   for (const client of writers) client.start();
   const faultRandom = random.fork("stream faults");
-  const lockUsers = startLockUsers(cluster, streams, plan, random.fork("locks"));
+  const lockClients = startLockClients(cluster, streams, plan, random.fork("locks"));
   const injector = new StreamFaultInjector(cluster, streams, writers, {
     plan,
     random: faultRandom,
@@ -317,7 +317,7 @@ function startAllClients(
   const watchers = startLibraryWatchers(cluster, streams, plan, random);
   return {
     writers,
-    otherClients: lockUsers,
+    otherClients: lockClients,
     watchers,
     startLateClients,
     injector,
@@ -329,7 +329,7 @@ function startAllClients(
  * In half of the byte-stream runs, starts two clients that compete for locks. They also campaign
  * against each other in application-level elections.
  */
-function startLockUsers(
+function startLockClients(
   cluster: SimCluster,
   streams: SimStreams,
   plan: SimulationPlan,
@@ -392,7 +392,7 @@ function startSessionClients(
   return clients;
 }
 
-function startStoreUsers(
+function startEtcdStyleClients(
   cluster: SimCluster,
   plan: SimulationPlan,
   random: SeededRandom,

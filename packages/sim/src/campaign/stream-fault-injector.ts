@@ -22,7 +22,7 @@ const FLOOD_SOCKETS = 2 * SIM_CONNECTIONS_MAX;
  * pause it, or cut it off from all nodes. This is the mean time from the end of one silence to the
  * start of the next.
  */
-const UNDISTURBED_MEAN_US = 400_000;
+const SILENCE_INTERVAL_MEAN_US = 400_000;
 
 /**
  * Injects the faults that exist only when the simulator models connections as byte streams: broken
@@ -33,7 +33,7 @@ export class StreamFaultInjector {
   readonly #streams: SimStreams;
   readonly #clients: readonly SimLibraryClient[];
   readonly #random: SeededRandom;
-  readonly #faultGapMeanUs: number;
+  readonly #faultIntervalMeanUs: number;
   readonly #faultActions: readonly (() => void)[];
   readonly #plan: SimulationPlan;
   readonly #silenceRandom: SeededRandom;
@@ -50,7 +50,7 @@ export class StreamFaultInjector {
     this.#streams = streams;
     this.#clients = clients;
     this.#random = random;
-    this.#faultGapMeanUs = plan.faultGapMeanUs;
+    this.#faultIntervalMeanUs = plan.faultGapMeanUs;
     this.#plan = plan;
     this.#silenceRandom = random.fork("silence");
     /**
@@ -70,16 +70,16 @@ export class StreamFaultInjector {
   }
 
   start(): void {
-    this.#injectLater();
+    this.#scheduleNextFault();
     if (!hasShortSessions(this.#plan)) return;
-    for (const client of this.#clients) if (client.hasSessions) this.#silenceLater(client);
+    for (const client of this.#clients) if (client.hasSessions) this.#scheduleNextSilence(client);
   }
 
-  #injectLater(): void {
+  #scheduleNextFault(): void {
     if (this.#faultActions.length === 0 || this.#clients.length === 0) return;
-    this.#afterRandomDelay(this.#faultGapMeanUs, () => {
+    this.#afterRandomDelay(this.#faultIntervalMeanUs, () => {
       this.#random.pick(this.#faultActions)();
-      this.#injectLater();
+      this.#scheduleNextFault();
     });
   }
 
@@ -94,7 +94,7 @@ export class StreamFaultInjector {
   }
 
   /** Repeatedly pauses or partitions the client for longer than its session's TTL. */
-  #silenceLater(client: SimLibraryClient): void {
+  #scheduleNextSilence(client: SimLibraryClient): void {
     const random = this.#silenceRandom;
     const action = (): void => {
       silenceClient(client, {
@@ -105,11 +105,11 @@ export class StreamFaultInjector {
           random.chance(0.5)
             ? client.pause()
             : client.blockTraffic(this.#streams, this.#cluster.nodes, "both"),
-        onEnded: () => this.#silenceLater(client),
+        onEnded: () => this.#scheduleNextSilence(client),
         haveFaultsEnded: () => !this.#isActive,
       });
     };
-    this.#afterRandomDelay(UNDISTURBED_MEAN_US, action, random);
+    this.#afterRandomDelay(SILENCE_INTERVAL_MEAN_US, action, random);
   }
 
   #afterRandomDelay(meanUs: number, action: () => void, random: SeededRandom = this.#random): void {

@@ -43,7 +43,7 @@ export class SimLibraryClient {
   readonly #readRevisions = new Map<string, number>();
   /** The id of this client's newest session that is known to have expired; 0 if none. */
   #lastExpiredSession = 0;
-  #lastAcknowledgedSentUs = -1;
+  #lastAckedWriteSentAtUs = -1;
   #nextWriteCallback: (() => void) | null = null;
 
   constructor(
@@ -58,7 +58,7 @@ export class SimLibraryClient {
     this.hasSessions = hasSessions;
     this.process = new SimProcess(cluster.scheduler, 1, () => undefined);
     const libraryRandom = random.fork("library");
-    let boots = 0;
+    let bootCount = 0;
     const voters = random.shuffle(plan.configuration.voters);
     const endpointIds = nodes ?? voters.slice(0, random.between(1, voters.length));
     const requestTimeoutMs = plan.requestTimeoutUs / 1000;
@@ -79,14 +79,14 @@ export class SimLibraryClient {
           ? behindBalancer(stack, () => balancerRandom.pick(cluster.nodes).id)
           : stack,
         random: () => libraryRandom.below(2 ** 32) / 2 ** 32,
-        newBootId: () => `${name}-${boots++}`,
+        newBootId: () => `${name}-${bootCount++}`,
       },
     );
   }
 
   /** The send time of the newest write that has been acknowledged, or -1 if there is none. */
   get lastAcknowledgedSentUs(): number {
-    return this.#lastAcknowledgedSentUs;
+    return this.#lastAckedWriteSentAtUs;
   }
 
   start(): void {
@@ -133,7 +133,7 @@ export class SimLibraryClient {
   }
 
   /** Calls `callback` once, when the next write is in flight. */
-  atNextWrite(callback: () => void): void {
+  onNextWrite(callback: () => void): void {
     this.#nextWriteCallback = callback;
   }
 
@@ -141,7 +141,7 @@ export class SimLibraryClient {
     await this.#sleep();
     while (this.#isActive) {
       if (this.#random.chance(this.#plan.readChance)) await this.#read();
-      else await this.#writeSome();
+      else await this.#writeOneOrBurst();
       await this.#sleep();
     }
   }
@@ -150,10 +150,10 @@ export class SimLibraryClient {
    * Usually sends one write. Sometimes sends a burst of concurrent writes, which share a connection
    * and a session.
    */
-  async #writeSome(): Promise<void> {
+  async #writeOneOrBurst(): Promise<void> {
     const extraWriteCount = this.#random.chance(0.15) ? this.#random.below(BURST_MAX_WRITES) : 0;
-    const writes = [this.#write(this.#drawChange())];
-    for (let sent = 0; sent < extraWriteCount; sent++) writes.push(this.#write(this.#drawPut()));
+    const writes = [this.#write(this.#randomWrite())];
+    for (let sent = 0; sent < extraWriteCount; sent++) writes.push(this.#write(this.#randomPut()));
     this.#nextWriteCallback?.();
     this.#nextWriteCallback = null;
     await Promise.all(writes);
@@ -186,7 +186,7 @@ export class SimLibraryClient {
       coverage.add("writesAcknowledged");
       if (this.#usesLoadBalancer) coverage.add("writesThroughBalancer");
       if (this.hasSessions) coverage.add("sessionsByClientLibrary");
-      this.#lastAcknowledgedSentUs = Math.max(this.#lastAcknowledgedSentUs, sentUs);
+      this.#lastAckedWriteSentAtUs = Math.max(this.#lastAckedWriteSentAtUs, sentUs);
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
       this.#cluster.trace.record("failed", this.name, error.code);
@@ -232,7 +232,7 @@ export class SimLibraryClient {
 
   async #read(): Promise<void> {
     const { checker, coverage } = this.#cluster;
-    const key = this.#drawReadKey();
+    const key = this.#randomReadKey();
     const isStale = this.#random.chance(0.2);
     const operation = this.#beginOperation(key, null);
     const revisionBefore = this.#highestSeenRevision;
@@ -267,8 +267,8 @@ export class SimLibraryClient {
   }
 
   /** Picks a random put or delete. No two are alike, so the checker can find each one in the log. */
-  #drawChange(): KeyChange {
-    if (this.#random.chance(0.9)) return this.#drawPut();
+  #randomWrite(): KeyChange {
+    if (this.#random.chance(0.9)) return this.#randomPut();
     // A delete has no value that identifies it, so each one uses a unique key.
     const ownKey = this.#keyToDelete;
     if (ownKey !== null) {
@@ -280,10 +280,10 @@ export class SimLibraryClient {
     return { kind: "put", key, value: key };
   }
 
-  #drawPut(): KeyChange {
+  #randomPut(): KeyChange {
     const uniquePrefix = Buffer.from(this.#nextUniqueText(), "latin1");
     const value = Buffer.concat([uniquePrefix, Buffer.alloc(this.#plan.valueBytes, "-")]);
-    const key = this.#drawSharedKey();
+    const key = this.#randomSharedKey();
     const readRevision = this.#readRevisions.get(Buffer.from(key).toString("latin1")) ?? 0;
     return { kind: "put", key, value, ifRevision: this.#random.chance(0.2) ? readRevision : null };
   }
@@ -293,12 +293,12 @@ export class SimLibraryClient {
     return `${this.name}-${this.#writeCount}`;
   }
 
-  #drawReadKey(): Uint8Array {
+  #randomReadKey(): Uint8Array {
     if (this.#keyToDelete !== null && this.#random.chance(0.2)) return this.#keyToDelete;
-    return this.#drawSharedKey();
+    return this.#randomSharedKey();
   }
 
-  #drawSharedKey(): Uint8Array {
+  #randomSharedKey(): Uint8Array {
     return Buffer.from(`key-${this.#random.below(this.#plan.keyCount)}`, "latin1");
   }
 

@@ -2,7 +2,7 @@ import type { Watch } from "@quorate/client/lib";
 import { QuorateClient, RequestError } from "@quorate/client/lib";
 import type { SeededRandom } from "@quorate/wire/random";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
-import { WatchedChanges } from "../checkers/watched-changes.ts";
+import { WatchDeliveryChecker } from "../checkers/watch-delivery-checker.ts";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import { SimProcess } from "../machine/sim-process.ts";
 import { simAddress } from "../network/sim-fabric.ts";
@@ -30,9 +30,9 @@ export class SimLibraryWatcher {
    * One checker per watch. Each verifies that its watch receives every change exactly once, in
    * order.
    */
-  readonly #checkers: readonly WatchedChanges[];
+  readonly #checkers: readonly WatchDeliveryChecker[];
   #clientCount = 0;
-  readonly #watchesByChecker = new Map<WatchedChanges, Watch>();
+  readonly #watchesByChecker = new Map<WatchDeliveryChecker, Watch>();
   #client: QuorateClient | null = null;
 
   constructor(name: string, { cluster, streams, plan }: WatcherContext, random: SeededRandom) {
@@ -45,7 +45,7 @@ export class SimLibraryWatcher {
     const options = { prevKv: false, noPut: false, noDelete: false };
     this.#checkers = Array.from(
       { length: WATCH_COUNT },
-      () => new WatchedChanges(name, store, { ...WATCHED_RANGE, ...options }),
+      () => new WatchDeliveryChecker(name, store, { ...WATCHED_RANGE, ...options }),
     );
   }
 
@@ -99,24 +99,24 @@ export class SimLibraryWatcher {
     });
   }
 
-  async #runWatch(client: QuorateClient, checker: WatchedChanges): Promise<void> {
+  async #runWatch(client: QuorateClient, checker: WatchDeliveryChecker): Promise<void> {
     const { coverage, trace } = this.#cluster;
     const startRevision = checker.nextRevision;
     const watch = client.watch({ prefix: WATCHED_RANGE.key }, { startRevision });
     this.#watchesByChecker.set(checker, watch);
     try {
-      checker.opened(await watch.opened, 0);
+      checker.onWatchOpened(await watch.opened, 0);
       trace.record("watches", this.#name, checker.nextRevision);
       for await (const { revision, events } of watch) {
         trace.record("watched", this.#name, revision);
-        checker.received({ revision, events, isPart: false }, 0);
+        checker.onMessage({ revision, events, isPart: false }, 0);
         coverage.add("changesWatchedInLibrary", events.length);
       }
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
       trace.record("unwatched", this.#name, error.code);
       if (error.code !== "compacted") return;
-      checker.compacted(error.compactRevision ?? 0);
+      checker.onCompacted(error.compactRevision ?? 0);
       await this.#runWatch(client, checker);
     }
   }

@@ -65,11 +65,11 @@ export class SimOperator {
     if (leader === null) return;
     const view = leader.view();
     if (view === null) return;
-    if (this.#hasLostMember()) {
+    if (this.#hasMemberWithDataLoss()) {
       replaceLostMembers(this.#cluster);
       return;
     }
-    const { target, checkOutcome, invalidRefusalCounter } = this.#drawAttempt(
+    const { target, checkOutcome, invalidRefusalCounter } = this.#randomAttempt(
       leader,
       view.configuration,
     );
@@ -95,25 +95,25 @@ export class SimOperator {
   }
 
   /** Whether a member has lost its data, or may have. If so, the operator changes nothing else. */
-  #hasLostMember(): boolean {
+  #hasMemberWithDataLoss(): boolean {
     const members = this.#cluster.checker.possibleConfigurations().flatMap(allMembers);
     return members.some((id) => this.#cluster.node(id)?.isDataLostOrCorrupted === true);
   }
 
-  #drawAttempt(leader: SimNode, configuration: Configuration): ChangeAttempt {
+  #randomAttempt(leader: SimNode, configuration: Configuration): ChangeAttempt {
     const { voters, learners, staging } = configuration;
     const current = { voters, learners, staging, addresses: memberAddresses(configuration) };
     switch (this.#random.below(11)) {
       case 0:
-        return reuseRemovedId(current, this.#drawRemovedMember(configuration.retired));
+        return reuseRemovedId(current, this.#randomRemovedMember(configuration.retired));
       case 1:
         return addMalformedMember(current, this.#random.chance(0.5));
       default:
-        return { target: this.#drawTarget(leader, configuration) };
+        return { target: this.#randomTarget(leader, configuration) };
     }
   }
 
-  #drawTarget(leader: SimNode, configuration: Configuration): ConfigurationTarget | null {
+  #randomTarget(leader: SimNode, configuration: Configuration): ConfigurationTarget | null {
     const { voters, learners, staging } = configuration;
     const addresses = memberAddresses(configuration);
     const isFull = allMembers(configuration).length >= MEMBERS_MAX;
@@ -138,7 +138,7 @@ export class SimOperator {
       case 7:
         return this.#changeAddress(current, this.#random.pick(allMembers(configuration)));
       default:
-        return this.#drawVoterSubset(current);
+        return this.#randomVoterSubset(current);
     }
   }
 
@@ -164,7 +164,7 @@ export class SimOperator {
   }
 
   /** A random subset of the members as voters, so that several change at once. */
-  #drawVoterSubset(current: ConfigurationTarget): ConfigurationTarget {
+  #randomVoterSubset(current: ConfigurationTarget): ConfigurationTarget {
     const { voters, learners, addresses } = current;
     const members = this.#random.shuffle([...voters, ...learners]);
     const newVoters = members.slice(0, this.#random.between(1, members.length));
@@ -174,7 +174,7 @@ export class SimOperator {
     return { voters: newVoters, learners: keptLearners, staging: [], addresses };
   }
 
-  #drawRemovedMember(retired: readonly NodeId[]): MemberAddress | null {
+  #randomRemovedMember(retired: readonly NodeId[]): MemberAddress | null {
     if (retired.length === 0) return null;
     const id = this.#random.pick(retired);
     return { id, address: `${id}:7001` };

@@ -1,5 +1,5 @@
 import { type Holding, RequestError } from "@quorate/client/lib";
-import { type PermitLedger, PERMITS_PREFIX } from "../checkers/permit-ledger.ts";
+import { type PermitChecker, PERMITS_PREFIX } from "../checkers/permit-checker.ts";
 import { resultOrError, type SimProgram } from "./sim-program.ts";
 
 const TASK_COUNT = 4;
@@ -20,15 +20,15 @@ export class SimPermitUser {
   readonly program: SimProgram;
   /** How many times its tasks have acquired a permit or the lock. */
   completionCount = 0;
-  readonly #currentLedger: () => PermitLedger;
+  readonly #currentLedger: () => PermitChecker;
   readonly #stopController = new AbortController();
 
   /**
-   * `ledger` returns the current {@link PermitLedger}, the checker that tracks who holds each
+   * `ledger` returns the current {@link PermitChecker}, the checker that tracks who holds each
    * permit. The parameter is a function because that checker is replaced when the cluster is
    * rebuilt or restored.
    */
-  constructor(program: SimProgram, ledger: () => PermitLedger) {
+  constructor(program: SimProgram, ledger: () => PermitChecker) {
     this.program = program;
     this.#currentLedger = ledger;
     program.run(async () => {
@@ -71,7 +71,7 @@ export class SimPermitUser {
     await held[Symbol.asyncDispose]();
   }
 
-  async #hold(ledger: PermitLedger, holding: Holding): Promise<void> {
+  async #hold(ledger: PermitChecker, holding: Holding): Promise<void> {
     const { random, world, name } = this.program;
     this.completionCount += 1;
     world.trace.record("permit", name, holding.token);

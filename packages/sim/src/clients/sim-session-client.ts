@@ -26,7 +26,7 @@ const IN_FLIGHT_MAX = 4;
 const SERIAL_GAP_MAX = 16;
 
 /** A write request, which is retried until it gets a reply. */
-interface Change {
+interface SessionWrite {
   readonly command: KeyChange | StoreChange;
   readonly session: SessionOperation;
   /**
@@ -88,13 +88,13 @@ export class SimSessionClient {
    * Schedules the next write. Each finished write calls this again, for as long as the session
    * lasts.
    */
-  #scheduleChange(sessionId: number): void {
+  #scheduleWrite(sessionId: number): void {
     this.#afterRandomDelay(this.#plan.thinkTimeMeanUs, () => {
       if (!this.#isActive || this.#sessionId !== sessionId) return;
       const isIdle = this.#cluster.scheduler.nowUs < this.#idleUntilUs;
       const isTooFarAhead = this.#serial - Math.min(...this.#unansweredSerials) >= SERIAL_GAP_MAX;
-      if (isIdle || isTooFarAhead) this.#scheduleChange(sessionId);
-      else this.#startChange(sessionId);
+      if (isIdle || isTooFarAhead) this.#scheduleWrite(sessionId);
+      else this.#startWrite(sessionId);
     });
   }
 
@@ -123,103 +123,103 @@ export class SimSessionClient {
     this.#sessionId = sessionId;
     this.#serial = 0;
     this.#unansweredSerials.clear();
-    for (let slot = 0; slot < this.#concurrency; slot++) this.#scheduleChange(sessionId);
+    for (let slot = 0; slot < this.#concurrency; slot++) this.#scheduleWrite(sessionId);
   }
 
-  #startChange(sessionId: number): void {
+  #startWrite(sessionId: number): void {
     const serial = ++this.#serial;
     this.#unansweredSerials.add(serial);
     const ackedBelow = Math.min(...this.#unansweredSerials);
-    const change: Change = {
+    const write: SessionWrite = {
       command: this.#randomCommand(sessionId),
       session: { sessionId, serial, ackedBelow },
       highestSeenIndex: this.#cluster.checker.history.highestSeenIndex,
       isFinished: false,
     };
-    this.#send(change);
-    if (this.#random.chance(0.2)) this.#send(change);
-    this.#retryWhilePending(change, this.#plan.requestTimeoutUs);
+    this.#send(write);
+    if (this.#random.chance(0.2)) this.#send(write);
+    this.#retryWhilePending(write, this.#plan.requestTimeoutUs);
   }
 
-  #retryWhilePending(change: Change, meanUs: number): void {
+  #retryWhilePending(write: SessionWrite, meanUs: number): void {
     this.#afterRandomDelay(meanUs, () => {
-      if (!this.#isPending(change)) return;
-      this.#send(change);
-      this.#retryWhilePending(change, RETRY_MEAN_US * 4);
+      if (!this.#isPending(write)) return;
+      this.#send(write);
+      this.#retryWhilePending(write, RETRY_MEAN_US * 4);
     });
   }
 
-  #send(change: Change): void {
+  #send(write: SessionWrite): void {
     const node = this.#random.pick(this.#cluster.nodes);
     this.#cluster.trace.record("change key", node.id, this.#name);
     this.#afterRandomDelay(LATENCY_MEAN_US, () => {
-      node.proposeInSession(change.command, change.session, (outcome) => {
-        this.#handleOutcome(change, outcome);
+      node.proposeInSession(write.command, write.session, (outcome) => {
+        this.#handleOutcome(write, outcome);
       });
     });
   }
 
-  #handleOutcome(change: Change, outcome: ProposalOutcome<KvResult>): void {
+  #handleOutcome(write: SessionWrite, outcome: ProposalOutcome<KvResult>): void {
     if (outcome.kind !== "applied") {
-      if (!change.isFinished && outcome.kind === "notApplied") this.#maybeResendOnce(change);
+      if (!write.isFinished && outcome.kind === "notApplied") this.#maybeResendOnce(write);
       return;
     }
     const { result, index } = outcome;
     const { coverage, checker } = this.#cluster;
-    const { sessionId, serial } = change.session;
+    const { sessionId, serial } = write.session;
     if (result.kind === "sessionExpired") {
       coverage.add("sessionsExpired");
-      this.#onSessionExpired(change);
+      this.#onSessionExpired(write);
     } else if ("at" in result || result.kind === "refusal") {
       if (
-        entryIndexOfPosition(checker.history.sessions.effectIndexOf(sessionId, serial) ?? 0) !==
+        entryIndexOfPosition(checker.history.sessions.executionIndexOf(sessionId, serial) ?? 0) !==
         index
       ) {
         coverage.add("duplicatesAnswered");
         if (result.kind === "txnAnswer") coverage.add("transactionsRepeated");
       }
       checker.history.sessionChangeAcknowledged(
-        { sessionId, serial, highestSeenIndex: change.highestSeenIndex },
+        { sessionId, serial, highestSeenIndex: write.highestSeenIndex },
         index,
         result,
       );
       if (serial < Math.max(...this.#unansweredSerials)) coverage.add("answersOutOfTurn");
-      this.#finish(change);
+      this.#finish(write);
     }
   }
 
   /** Abandons the pending writes of the expired session, and opens a new session later. */
-  #onSessionExpired(change: Change): void {
-    change.isFinished = true;
-    if (this.#sessionId !== change.session.sessionId) return;
+  #onSessionExpired(write: SessionWrite): void {
+    write.isFinished = true;
+    if (this.#sessionId !== write.session.sessionId) return;
     this.#sessionId = null;
     this.#openSessionLater(this.#plan.thinkTimeMeanUs);
   }
 
-  #maybeResendOnce(change: Change): void {
+  #maybeResendOnce(write: SessionWrite): void {
     this.#afterRandomDelay(RETRY_MEAN_US, () => {
-      if (this.#isPending(change) && this.#random.chance(0.5)) this.#send(change);
+      if (this.#isPending(write) && this.#random.chance(0.5)) this.#send(write);
     });
   }
 
-  #isPending({ isFinished, session }: Change): boolean {
+  #isPending({ isFinished, session }: SessionWrite): boolean {
     return !isFinished && this.#isActive && this.#sessionId === session.sessionId;
   }
 
-  #finish(change: Change): void {
-    if (change.isFinished) return;
-    change.isFinished = true;
-    const { sessionId, serial } = change.session;
+  #finish(write: SessionWrite): void {
+    if (write.isFinished) return;
+    write.isFinished = true;
+    const { sessionId, serial } = write.session;
     if (this.#sessionId === sessionId) this.#unansweredSerials.delete(serial);
     if (this.#random.chance(0.3)) {
       this.#afterRandomDelay(LATE_RESEND_MEAN_US, () => {
-        if (this.#isActive) this.#send(change);
+        if (this.#isActive) this.#send(write);
       });
     }
     if (this.#random.chance(0.03)) {
       this.#idleUntilUs = this.#cluster.scheduler.nowUs + 2 * SESSION_TTL_MS * 1000;
     }
-    this.#scheduleChange(sessionId);
+    this.#scheduleWrite(sessionId);
   }
 
   #randomCommand(sessionId: number): KeyChange | StoreChange {

@@ -52,14 +52,14 @@ export class SimSubscriber {
     this.#random = random;
     this.#node = random.pick(cluster.nodes);
     this.#process = new SimProcess(cluster.scheduler, 1, () => undefined);
-    const libraryRandom = random.fork("library");
-    let boots = 0;
+    const clientRandom = random.fork("library");
+    let nextBootNumber = 0;
     this.#client = new QuorateClient(
       { endpoints: [simAddress(this.#node.id)], clientName: "watcher" },
       {
         stack: new SimStack(streams, "watcher", this.#process),
-        random: () => libraryRandom.below(2 ** 32) / 2 ** 32,
-        newBootId: () => `watcher-${boots++}`,
+        random: () => clientRandom.below(2 ** 32) / 2 ** 32,
+        newBootId: () => `watcher-${nextBootNumber++}`,
       },
     );
   }
@@ -115,10 +115,10 @@ export class SimSubscriber {
   }
 
   #subscribe(): void {
-    const resume = this.#subscription?.resume ?? null;
+    const resumePosition = this.#subscription?.resume ?? null;
     this.#awaitsInitialState = true;
     // Without a resume position, the stream starts with the next event.
-    this.#lastEventSequence = resume?.sequence ?? null;
+    this.#lastEventSequence = resumePosition?.sequence ?? null;
     let hasStreamEnded = false;
     const assertOpenAndRun = (handle: () => void): void => {
       requireInvariant(
@@ -131,7 +131,8 @@ export class SimSubscriber {
     this.#subscription = this.#client.subscribe(
       simAddress(this.#node.id),
       {
-        onState: (status) => assertOpenAndRun(() => this.#onState(status, resume?.bootId ?? null)),
+        onState: (status) =>
+          assertOpenAndRun(() => this.#onState(status, resumePosition?.bootId ?? null)),
         onDelta: (changed) => assertOpenAndRun(() => this.#onDelta(changed)),
         onEvents: (events) => assertOpenAndRun(() => this.#onEvents(events)),
         onTick: () => assertOpenAndRun(() => undefined),
@@ -147,7 +148,7 @@ export class SimSubscriber {
           });
         },
       },
-      { resume, eventBacklogMax: this.#random.pick(EVENT_BACKLOG_SIZES) },
+      { resume: resumePosition, eventBacklogMax: this.#random.pick(EVENT_BACKLOG_SIZES) },
     );
     const subscription = this.#subscription;
     this.#process.after(this.#random.exponential(SUBSCRIPTION_LIFETIME_MEAN_US) / 1000, () => {

@@ -1,7 +1,7 @@
 import type { WatchRequest } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
-import { WatchedChanges } from "../checkers/watched-changes.ts";
+import { WatchDeliveryChecker } from "../checkers/watch-delivery-checker.ts";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { SimNode } from "../machine/sim-node.ts";
 import type { SimWatch } from "./sim-watch.ts";
@@ -25,7 +25,7 @@ export class SimWatcher {
   readonly #random: SeededRandom;
   readonly #filter: Omit<WatchRequest, "type" | "requestId" | "startRevision" | "minRevision">;
   readonly #meanReadTimeUs: number;
-  readonly #deliveryChecker: WatchedChanges;
+  readonly #deliveryChecker: WatchDeliveryChecker;
   #isSwitchingNodes = true;
   #watch: SimWatch | null = null;
   /** The latest revision that this watcher has received. */
@@ -38,7 +38,7 @@ export class SimWatcher {
     const { store } = cluster.checker.history;
     this.#filter = new StoreWorkload(random.fork("store"), store.model, plan).randomWatchFilter();
     this.#meanReadTimeUs = random.pick(MEAN_READ_TIMES_US);
-    this.#deliveryChecker = new WatchedChanges(name, store, this.#filter);
+    this.#deliveryChecker = new WatchDeliveryChecker(name, store, this.#filter);
   }
 
   start(): void {
@@ -86,17 +86,17 @@ export class SimWatcher {
     this.#watch = watch;
     if (watch === null) return;
     watch.onOpened = (firstRevision) => {
-      this.#deliveryChecker.opened(firstRevision, minRevision);
+      this.#deliveryChecker.onWatchOpened(firstRevision, minRevision);
       if (startRevision > 0) coverage.add("watchesResumed");
     };
     watch.onMessage = (message, compactRevision) => {
-      this.#deliveryChecker.received(message, compactRevision);
+      this.#deliveryChecker.onMessage(message, compactRevision);
       this.#seenRevision = Math.max(this.#seenRevision, message.revision);
       coverage.add("changesWatched", message.events.length);
     };
     watch.onCompacted = (compactRevision) => {
       coverage.add("watchesCompacted");
-      this.#deliveryChecker.compacted(compactRevision);
+      this.#deliveryChecker.onCompacted(compactRevision);
       this.#open(target);
     };
   }

@@ -14,7 +14,7 @@ import {
   validateWrite,
 } from "@quorate/node/internal/service/writes/write-requests";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
-import type { WatchFilter } from "../checkers/watched-changes.ts";
+import type { WatchFilter } from "../checkers/watch-delivery-checker.ts";
 import { RequestGenerator } from "../requests/request-generator.ts";
 import type { RequestLimits, StoreView } from "../requests/request-parts.ts";
 import { toByteText } from "@quorate/node/internal/model/store/model-store";

@@ -6,8 +6,8 @@
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { SimNode } from "../machine/sim-node.ts";
 import type { MemberData, SimVolume } from "../disk/sim-volume.ts";
-import type { CopiedDiskSite } from "./copied-disk-site.ts";
-import { installImage } from "./copied-disk-site.ts";
+import type { CopiedDiskCluster } from "./copied-disk-cluster.ts";
+import { installImage } from "./copied-disk-cluster.ts";
 import { forkInvariantChecker } from "../disk/sim-volume.ts";
 
 /**
@@ -20,7 +20,7 @@ export const BOOT_NUMBER_SETTLE_MS = 2500;
  * Moves a member and its disk to another machine. Sometimes the old machine loses power, which
  * leaves its connections half open.
  */
-export async function move(site: CopiedDiskSite): Promise<void> {
+export async function move(site: CopiedDiskCluster): Promise<void> {
   const { random, members } = site;
   const from = random.pick(members);
   const to = site.addMachineLike(from);
@@ -35,7 +35,7 @@ export async function move(site: CopiedDiskSite): Promise<void> {
 }
 
 /** A copy of a running member starts on another machine. The original must remain the member. */
-export async function clone(site: CopiedDiskSite): Promise<void> {
+export async function clone(site: CopiedDiskCluster): Promise<void> {
   const { random } = site;
   const original = random.pick(site.members);
   const peers = site.peersOf(original);
@@ -53,7 +53,7 @@ export async function clone(site: CopiedDiskSite): Promise<void> {
   for (const peer of disconnectedPeers) await site.restart(peer);
   const copy = site.addMachineLike(original);
   installImage(copy, diskImage);
-  const allowParticipation = site.monitorNonParticipation(copy, diskImage);
+  const stopMonitoring = site.monitorNonParticipation(copy, diskImage);
   copy.start();
   await site.untilRefused(copy);
   heal();
@@ -63,7 +63,7 @@ export async function clone(site: CopiedDiskSite): Promise<void> {
   await restartRandomly(site, copy, peers);
   original.start();
   await site.untilHealthy();
-  allowParticipation();
+  stopMonitoring();
   copy.crash();
 }
 
@@ -71,13 +71,13 @@ export async function clone(site: CopiedDiskSite): Promise<void> {
  * A member's disk is reverted while a peer that saw its newer state is running. The disk is then
  * wiped, and the member rejoins.
  */
-export async function revert(site: CopiedDiskSite): Promise<void> {
+export async function revert(site: CopiedDiskCluster): Promise<void> {
   const { random, testbed } = site;
   const victim = random.pick(site.members);
   const peers = site.peersOf(victim);
   // Make one follower miss the writes. It cannot detect the revert, and so would accept the
   // victim's vote.
-  const lagging = random.pick(peers.filter((peer) => peer !== site.leadingHost));
+  const lagging = random.pick(peers.filter((peer) => peer !== site.leaderHost));
   const upToDatePeers = peers.filter((peer) => peer !== lagging);
   const diskImage = victim.data.copy();
   if (random.chance(0.2)) await restartOneByOne(site, [victim]);
@@ -89,7 +89,7 @@ export async function revert(site: CopiedDiskSite): Promise<void> {
   installImage(victim, diskImage);
   healVictim();
   await testbed.runFor(random.pick([0, 1000, 1000, 6000]));
-  const allowParticipation = site.monitorNonParticipation(victim, diskImage);
+  const stopMonitoring = site.monitorNonParticipation(victim, diskImage);
   // Usually cut the victim off briefly from the peers that can detect the revert. Their replies
   // then arrive late, but before the victim's connection attempts time out.
   testbed.after(random.pick([0, 550, 550, 550]), site.partition(victim, upToDatePeers));
@@ -103,7 +103,7 @@ export async function revert(site: CopiedDiskSite): Promise<void> {
     victim.start();
     await site.untilRefused(victim);
   }
-  allowParticipation();
+  stopMonitoring();
   victim.swapDisk();
   victim.start();
   await site.untilVoters(site.members);
@@ -116,8 +116,8 @@ export async function revert(site: CopiedDiskSite): Promise<void> {
  * The two followers then form a quorum without those writes. The old leader now holds the only copy
  * of the writes, so when it returns, it must shut down instead of truncating its log.
  */
-export async function revertUnseen(site: CopiedDiskSite): Promise<void> {
-  const { random, leadingHost: leader } = site;
+export async function revertUndetectably(site: CopiedDiskCluster): Promise<void> {
+  const { random, leaderHost: leader } = site;
   const followers = site.peersOf(leader);
   const victim = random.pick(followers);
   const lagging = followers.filter((host) => host !== victim);
@@ -126,7 +126,7 @@ export async function revertUnseen(site: CopiedDiskSite): Promise<void> {
   // reverted disk's boot number is stale.
   const healVictim = site.partition(victim, lagging);
   if (random.chance(0.25)) await restartOneByOne(site, [victim], [victim, leader]);
-  const heals = [site.partition(leader, lagging)];
+  const partitionHealers = [site.partition(leader, lagging)];
   await site.writeNewKeys(random.between(1, 6));
   const { disk } = leader.data;
   await site.until(
@@ -135,7 +135,7 @@ export async function revertUnseen(site: CopiedDiskSite): Promise<void> {
   );
   const crashesLeader = random.chance(0.25);
   if (crashesLeader) leader.crash();
-  heals.push(site.partition(leader, [victim]));
+  partitionHealers.push(site.partition(leader, [victim]));
   const logEnd = { lastIndex: disk.lastIndex, lastTerm: disk.lastTerm };
   installImage(victim, diskImage);
   forkInvariantChecker(followers.map(({ data }) => data));
@@ -145,7 +145,7 @@ export async function revertUnseen(site: CopiedDiskSite): Promise<void> {
   // Vary the number of writes, so that the new leader's log is shorter than the old leader's,
   // longer, or compacted past the old log's end.
   await site.writeNewKeys(random.pick([0, 7, 40]));
-  for (const heal of heals) heal();
+  for (const heal of partitionHealers) heal();
   leader.expectsLogDivergence = true;
   leader.start();
   await site.until("the returning member stops", () => !leader.isRunning);
@@ -164,7 +164,7 @@ export async function revertUnseen(site: CopiedDiskSite): Promise<void> {
  * of the members restart from their drill copies. These members must shut down without harming the
  * others.
  */
-export async function drill(site: CopiedDiskSite): Promise<void> {
+export async function drill(site: CopiedDiskCluster): Promise<void> {
   const { random, members, testbed } = site;
   const copies = await runDrill(site);
   await site.writeNewKeys(random.between(1, 3));
@@ -185,11 +185,11 @@ export async function drill(site: CopiedDiskSite): Promise<void> {
   const unswappedHosts = members.filter((host) => !swapped.has(host));
   const undoSwaps = [...swapped].map((host) => {
     const original = host.swapDisk(copies.get(host));
-    const allowParticipation = site.monitorNonParticipation(host, host.data.copy());
+    const stopMonitoring = site.monitorNonParticipation(host, host.data.copy());
     host.expectsLogDivergence = true;
     host.start();
     return (): void => {
-      allowParticipation();
+      stopMonitoring();
       host.expectsLogDivergence = false;
       host.swapDisk(original);
       host.start();
@@ -208,10 +208,12 @@ export async function drill(site: CopiedDiskSite): Promise<void> {
 }
 
 /** Runs copies of all members, starts the originals again, and returns the disks of the copies. */
-async function runDrill(site: CopiedDiskSite): Promise<Map<SimNode, SimVolume>> {
+async function runDrill(site: CopiedDiskCluster): Promise<Map<SimNode, SimVolume>> {
   const { random, members } = site;
   // Cut the client off: if it had seen the copies' history, it would refuse the originals.
-  const heals = members.map(({ settings }) => site.testbed.partition(settings.machine, ["writer"]));
+  const partitionHealers = members.map(({ settings }) =>
+    site.testbed.partition(settings.machine, ["writer"]),
+  );
   for (const host of members) host.crash();
   const originals = new Map(members.map((host) => [host, host.volume]));
   for (const host of members) installImage(host, host.data);
@@ -227,7 +229,7 @@ async function runDrill(site: CopiedDiskSite): Promise<Map<SimNode, SimVolume>> 
   }
   await site.testbed.runFor(BOOT_NUMBER_SETTLE_MS);
   const copies = new Map(members.map((host) => [host, host.swapDisk(originals.get(host))]));
-  for (const heal of heals) heal();
+  for (const heal of partitionHealers) heal();
   for (const host of members) host.start();
   return copies;
 }
@@ -241,7 +243,7 @@ function advanceBootNumber({ identity }: MemberData, count: number): void {
  * healthy.
  */
 export async function restartOneByOne(
-  site: CopiedDiskSite,
+  site: CopiedDiskCluster,
   hosts: readonly SimNode[],
   expectedHealthy: readonly SimNode[] = site.members,
 ): Promise<void> {
@@ -257,7 +259,7 @@ export async function restartOneByOne(
  * refused because it runs on a copied disk, or one of `peers`.
  */
 async function restartRandomly(
-  site: CopiedDiskSite,
+  site: CopiedDiskCluster,
   copy: SimNode,
   peers: readonly SimNode[],
 ): Promise<void> {

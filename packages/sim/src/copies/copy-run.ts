@@ -4,10 +4,10 @@ import {
   move,
   restartOneByOne,
   revert,
-  revertUnseen,
+  revertUndetectably,
   BOOT_NUMBER_SETTLE_MS,
 } from "./copy-faults.ts";
-import { CopiedDiskSite } from "./copied-disk-site.ts";
+import { CopiedDiskCluster } from "./copied-disk-cluster.ts";
 import { runExclusively } from "../campaign/guarded-run.ts";
 import type { NodeParts } from "../machine/node-settings.ts";
 
@@ -17,7 +17,7 @@ import type { NodeParts } from "../machine/node-settings.ts";
  * - `move`: a member and its disk move to another machine.
  * - `clone`: a second node starts from a copy of a member's disk.
  * - `revert`: a disk is rolled back to an earlier state.
- * - `revertUnseen`: the same, while the only peer that saw the newer state is unreachable.
+ * - `revertUndetectably`: the same, while the only peer that saw the newer state is unreachable.
  * - `drill`: copies of all disks run as a cluster, to rehearse a recovery. Some of them are later
  * started in place of their originals.
  */
@@ -29,12 +29,12 @@ export interface CopyReport {
   readonly faults: readonly CopyFault[];
 }
 
-const FAULTS: Readonly<Record<CopyFault, (site: CopiedDiskSite) => Promise<void>>> = {
+const FAULTS: Readonly<Record<CopyFault, (site: CopiedDiskCluster) => Promise<void>>> = {
   restart: (site) => restartOneByOne(site, [site.random.pick(site.members)]),
   move,
   clone,
   revert,
-  revertUnseen,
+  revertUnseen: revertUndetectably,
   drill,
 };
 
@@ -50,7 +50,7 @@ export async function simulateCopies(
   onEvent: ((line: string) => void) | null = null,
   parts: NodeParts = {},
 ): Promise<CopyReport> {
-  const site = new CopiedDiskSite(seed, seed % 5 === 0 ? 5 : 3, onEvent, parts);
+  const site = new CopiedDiskCluster(seed, seed % 5 === 0 ? 5 : 3, onEvent, parts);
   const { random, members, testbed } = site;
   const faults: CopyFault[] = [
     random.pick(["restart", "move", "clone"] as const),

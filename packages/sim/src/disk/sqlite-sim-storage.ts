@@ -138,7 +138,7 @@ export class SqliteSimStorage implements CrashableStorage {
         after: (delayMs, fn) => process.after(delayMs, () => this.#runInBackground(fn)),
       },
       { databasePath: directory.databasePath, expect: {}, sizeMaxBytes: null },
-      (path) => new FailingWal(path, (isRollingBack) => this.#failsThisSync(isRollingBack)),
+      (path) => new FailingWal(path, (isRollingBack) => this.#shouldThisSyncFail(isRollingBack)),
     );
     requireNoSecondBootstrap(directory);
     context.coverage.add("secondBootstrapsRefused");
@@ -264,7 +264,7 @@ export class SqliteSimStorage implements CrashableStorage {
       if (this.#hasFailed) return;
       this.#clearPlannedFailure();
       const isPending = this.#pendingBatches.some((waiting) => waiting.request === request);
-      if (isPending) this.#rollBack(this.#pendingBatches);
+      if (isPending) this.#undoModelWrites(this.#pendingBatches);
     }
   }
 
@@ -316,7 +316,7 @@ export class SqliteSimStorage implements CrashableStorage {
     this.#imageBeforeFailure = null;
   }
 
-  #failsThisSync(isRollingBack: boolean): boolean {
+  #shouldThisSyncFail(isRollingBack: boolean): boolean {
     if (this.#syncToFail === "second") {
       // This first sync belongs to the write, and succeeds. The background sync after it will fail.
       this.#imageBeforeFailure = this.#directory.read();
@@ -391,7 +391,7 @@ export class SqliteSimStorage implements CrashableStorage {
         coverage.add("syncsFailed");
         if (this.#failureLosesAllPending) coverage.add("tidyingsFailed");
         this.#hasFailed = true;
-        this.#rollBack(
+        this.#undoModelWrites(
           this.#failureLosesAllPending ? this.#pendingBatches : this.#pendingBatches.slice(1),
         );
         process.deliver(() => onFailure(report.error.cause ?? report.error.verb));
@@ -412,7 +412,7 @@ export class SqliteSimStorage implements CrashableStorage {
    * Removes batches from the disk model that the real storage did not write, because the disk was
    * full or had failed.
    */
-  #rollBack(batches: readonly PendingBatch[]): void {
+  #undoModelWrites(batches: readonly PendingBatch[]): void {
     for (const waiting of batches) {
       if (waiting.isWritten) this.#context.disk.takeBack();
       waiting.isWritten = false;

@@ -37,7 +37,7 @@ interface Reply {
    * The result in the form that the reference model of the store uses. Null for a compaction or a
    * lease change.
    */
-  readonly modelFormatResult: object | null;
+  readonly resultForModel: object | null;
 }
 
 /**
@@ -86,7 +86,7 @@ export class CheckedCall {
     const requestedRevision = change.kind === "compact" ? change.revision : -1;
     if (requestedRevision > requestedCompaction && requestedRevision <= compactRevision) {
       ledger.recordFailure(write, "refused");
-    } else ledger.recordAck(write, revision, reply.modelFormatResult);
+    } else ledger.recordAck(write, revision, reply.resultForModel);
     this.#frontEnd.lastAckedRevision = Math.max(this.#frontEnd.lastAckedRevision, revision);
     testbed.coverage.add("etcdWritesAcknowledged");
     const isLeader = this.#frontEnd.node.assembly.driver.live.role === "leader";
@@ -260,5 +260,5 @@ function toReply<Response extends Pick<Reply, "header">>(
   toAnswer: (response: Response) => object | null,
 ): Reply | EtcdError {
   if (response instanceof EtcdError) return response;
-  return { header: response.header, modelFormatResult: toAnswer(response) };
+  return { header: response.header, resultForModel: toAnswer(response) };
 }

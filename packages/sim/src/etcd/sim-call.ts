@@ -70,7 +70,7 @@ export class SimCall extends EndSignal implements Call {
   halfClosedRequestAtMs: number | null = null;
   readonly requestBytes = 0;
   readonly encoding = "grpc";
-  readonly #responseSlices: Buffer[] = [];
+  readonly #responseParts: Buffer[] = [];
   #isResponseComplete = false;
 
   constructor(connection: SimConnection, timeoutMs: number | null) {
@@ -86,7 +86,7 @@ export class SimCall extends EndSignal implements Call {
   noteWaitingForLock(): void {}
 
   sendReplyPart(bytes: Buffer, isLast: boolean, onSent: () => void): void {
-    this.#responseSlices.push(Buffer.from(bytes));
+    this.#responseParts.push(Buffer.from(bytes));
     this.#isResponseComplete = isLast;
     this.connection.node.process.soon(onSent);
     if (isLast) this.end();
@@ -104,11 +104,11 @@ export class SimCall extends EndSignal implements Call {
     const handler = this.connection.handlers[name] as (...args: unknown[]) => Promise<unknown>;
     try {
       const response = await handler(encodeAndDecode(method.request, request), this);
-      if (this.#responseSlices.length === 0) {
+      if (this.#responseParts.length === 0) {
         return encodeAndDecode(method.response, response) as ResponseOf<Name>;
       }
       if (!this.#isResponseComplete) return timedOutError();
-      const frame = Buffer.concat(this.#responseSlices);
+      const frame = Buffer.concat(this.#responseParts);
       return method.response.decode(frame.subarray(GRPC_PREFIX_BYTES)) as ResponseOf<Name>;
     } catch (error) {
       if (error instanceof EtcdError) return error;

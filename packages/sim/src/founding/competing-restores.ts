@@ -3,7 +3,7 @@ import { requireInvariant } from "@quorate/node/internal/model/checkers/invarian
 import type { SimBackup } from "./sim-backup.ts";
 import { simBackup } from "./sim-backup.ts";
 import type { SimNode } from "../machine/sim-node.ts";
-import type { SimSite } from "./sim-site.ts";
+import type { SimBootstrapHosts } from "./sim-bootstrap-hosts.ts";
 
 /** How long to wait for running `init` commands to end. It exceeds their timeouts. */
 const INIT_COMMANDS_WAIT_MS = 20_000;
@@ -14,14 +14,14 @@ const BACKUP_NAMES = ["monday", "tuesday"] as const;
  * also run a plain `init`, which asks for an empty cluster.
  */
 export class CompetingRestores {
-  readonly #site: SimSite;
+  readonly #site: SimBootstrapHosts;
   readonly #backups: readonly SimBackup[] = BACKUP_NAMES.map((name) => simBackup({ saved: name }));
 
   /**
    * @param survivor A node that never loses its disk, and so always shows whether a restore has
    * begun. The first step of a restore stores a record, called a reservation, on the nodes' disks.
    */
-  constructor(site: SimSite, survivor: SimNode) {
+  constructor(site: SimBootstrapHosts, survivor: SimNode) {
     this.#site = site;
     const random = site.testbed.random.fork("backups");
     site.chooseBackup = () => {

@@ -6,7 +6,7 @@ import { HEALTHY_STREAMS } from "../network/stream-faults.ts";
 import { CompetingRestores } from "./competing-restores.ts";
 import type { SimNode } from "../machine/sim-node.ts";
 import { SIM_AUTO_REPLACE_MS } from "./host-group.ts";
-import { SimSite } from "./sim-site.ts";
+import { SimBootstrapHosts } from "./sim-bootstrap-hosts.ts";
 import { runExclusively } from "../campaign/guarded-run.ts";
 import type { NodeParts } from "../machine/node-settings.ts";
 import { FaultPhase } from "../machine/testbed.ts";
@@ -17,7 +17,7 @@ const FAULT_PHASE_MS = 30_000;
  * Statistics of one simulated cluster bootstrap, so that a test can check that the intended faults
  * occurred.
  */
-export interface FoundingReport {
+export interface BootstrapReport {
   /** A hash of the run's events. The same seed must produce the same hash. */
   readonly digest: string;
   /** Disks wiped before the first leader was elected. `lateWipes` counts those wiped afterwards. */
@@ -42,14 +42,14 @@ export interface FoundingReport {
  * cluster must end with the data of one backup.
  * @throws InvariantViolation
  */
-export async function simulateFounding(
+export async function simulateBootstrap(
   seed: number,
   onEvent: ((line: string) => void) | null = null,
   restoresBackups = false,
-  parts: NodeParts = {},
-): Promise<FoundingReport> {
-  const site = new SimSite(seed, seed % 5 === 0 ? 5 : 3, onEvent, parts);
-  const faults = new FoundingFaults(site, seed % 4 !== 3);
+  componentOverrides: NodeParts = {},
+): Promise<BootstrapReport> {
+  const site = new SimBootstrapHosts(seed, seed % 5 === 0 ? 5 : 3, onEvent, componentOverrides);
+  const faults = new BootstrapFaults(site, seed % 4 !== 3);
   const { testbed } = site;
   const competingRestores = restoresBackups
     ? new CompetingRestores(site, faults.neverWipedHost)
@@ -84,10 +84,10 @@ export async function simulateFounding(
 }
 
 /** Injects faults at random times, and just after each step of creating or joining the cluster. */
-class FoundingFaults {
+class BootstrapFaults {
   readonly wipes = { earlyWipes: 0, lateWipes: 0 };
   hasKeptMajority = true;
-  readonly #site: SimSite;
+  readonly #site: SimBootstrapHosts;
   readonly #random: SeededRandom;
   readonly #mustKeepMajority: boolean;
   /**
@@ -100,7 +100,7 @@ class FoundingFaults {
   #hasHadLeader = false;
   readonly #phase: FaultPhase;
 
-  constructor(site: SimSite, mustKeepMajority: boolean) {
+  constructor(site: SimBootstrapHosts, mustKeepMajority: boolean) {
     this.#site = site;
     this.#random = site.testbed.random.fork("faults");
     this.#phase = new FaultPhase(site.testbed, this.#random);

@@ -91,7 +91,7 @@ export abstract class HostGroup {
       initialCluster: this.#initialCluster,
       autoJoin: {
         findChecker: (plan) => this.#findOrCreateChecker(plan),
-        onNonMemberWrite: () => this.handleWrite(host),
+        onNonMemberWrite: () => this.handleNonMemberWrite(host),
       },
       createObserver: () => ({ onStep: (before, after) => this.handleStep(host, before, after) }),
       ...settings,
@@ -196,7 +196,7 @@ export abstract class HostGroup {
     );
   }
 
-  protected handleWrite(host: SimNode): void {
+  protected handleNonMemberWrite(host: SimNode): void {
     this.onNonMemberWrite(host);
   }
 

@@ -3,7 +3,7 @@ import type { SeededRandom } from "@quorate/wire/random";
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { SimNode } from "../machine/sim-node.ts";
 import { SIM_AUTO_REPLACE_MS } from "./host-group.ts";
-import { SimSite } from "./sim-site.ts";
+import { SimBootstrapHosts } from "./sim-bootstrap-hosts.ts";
 import type { SimVolume } from "../disk/sim-volume.ts";
 import { runExclusively } from "../campaign/guarded-run.ts";
 import type { NodeParts } from "../machine/node-settings.ts";
@@ -40,7 +40,12 @@ export async function simulateLateVolumes(
   onEvent: ((line: string) => void) | null = null,
   parts: NodeParts = {},
 ): Promise<LateVolumeReport> {
-  const site = new SimSite(seed, CLUSTER_SIZES[seed % CLUSTER_SIZES.length] ?? 3, onEvent, parts);
+  const site = new SimBootstrapHosts(
+    seed,
+    CLUSTER_SIZES[seed % CLUSTER_SIZES.length] ?? 3,
+    onEvent,
+    parts,
+  );
   const faults = new VolumeFaults(site);
   const { testbed } = site;
   return await runExclusively(testbed.promiseLoop, async () => {
@@ -73,7 +78,7 @@ class VolumeFaults {
     returnsAfterReplacement: 0,
     returnsWhileHeld: 0,
   };
-  readonly #site: SimSite;
+  readonly #site: SimBootstrapHosts;
   readonly #random: SeededRandom;
   /** The volumes that are not mounted. */
   readonly #unmountedVolumes = new Map<SimNode, SimVolume>();
@@ -84,7 +89,7 @@ class VolumeFaults {
   readonly #rootDisks = new Map<SimNode, SimVolume>();
   readonly #phase: FaultPhase;
 
-  constructor(site: SimSite) {
+  constructor(site: SimBootstrapHosts) {
     this.#site = site;
     this.#random = site.testbed.random.fork("volumes");
     this.#phase = new FaultPhase(site.testbed, this.#random);

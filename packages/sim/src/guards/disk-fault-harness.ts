@@ -137,7 +137,7 @@ export class DiskFaultHarness {
    * Sends `node` a linearizable read through the etcd API, and fails the test unless the node
    * replies within the client's timeout. An error counts as a reply.
    */
-  async requirePromptEtcdReply({ servingNode, id }: SimNode): Promise<void> {
+  async requireTimelyEtcdReply({ servingNode, id }: SimNode): Promise<void> {
     assert(servingNode !== null, `${id} is down`);
     const call = new SimCall(new FrontEnd(servingNode).connect("reader"), null);
     const read = call.unary("Range", { key: Buffer.from("probe") });

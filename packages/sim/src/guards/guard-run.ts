@@ -33,11 +33,11 @@ const LOG_MAX_BYTES = 4.5 * SNAPSHOT_LOG_DEFAULT_BYTES;
  */
 const foreignFile: Scenario = async (harness, random) => {
   const { testbed, client } = harness;
-  const [leader, healthyFollower, lowOnSpace] = harness.leaderAndFollowers;
+  const [leader, healthyFollower, lowSpaceFollower] = harness.leaderAndFollowers;
   await harness.requireSuccess("a load", harness.write("data/", 8 * MIB));
   await harness.requireSuccess("a load", harness.write("spare/", 2 * MIB));
   const freeBytes = random.between(2, 7) * MIB;
-  harness.fillDisk(lowOnSpace, freeBytes);
+  harness.fillDisk(lowSpaceFollower, freeBytes);
   await testbed.runFor(2000);
   await harness.requireSuccess(
     "a load",
@@ -45,13 +45,13 @@ const foreignFile: Scenario = async (harness, random) => {
   );
   await harness.deleteAndCompact("spare/");
   await testbed.runFor(3000);
-  if (random.chance(0.3)) await restart(harness, lowOnSpace);
+  if (random.chance(0.3)) await restart(harness, lowSpaceFollower);
   const crashedNode = random.pick([leader, healthyFollower]);
   crashedNode.crash();
   await harness.requireSuccess("a delete that a majority can store", client.delete("data/0"));
   await harness.requireSuccess("a read", client.get("data/1"));
   crashedNode.start();
-  deviceOf(lowOnSpace).otherProgramsBytes = 0;
+  deviceOf(lowSpaceFollower).otherProgramsBytes = 0;
   await harness.requireHealthy();
 };
 
@@ -75,20 +75,20 @@ const smallDisks: Scenario = async (harness, random) => {
 
 /** One member cannot write: its disk is full or stalled, or its data directory is deleted. */
 const stuckMember: Scenario = async (harness, random) => {
-  const stuck = random.pick(harness.leaderAndFollowers);
+  const stuckNode = random.pick(harness.leaderAndFollowers);
   const cause = random.pick(["full", "stalled", "deleted"]);
-  if (cause === "full") harness.fillDisk(stuck, 0);
-  else if (cause === "stalled") stuck.stallDisk(30_000);
-  else deviceOf(stuck).deleteFiles();
+  if (cause === "full") harness.fillDisk(stuckNode, 0);
+  else if (cause === "stalled") stuckNode.stallDisk(30_000);
+  else deviceOf(stuckNode).deleteFiles();
   await harness.testbed.runFor(3000);
   await harness.requireSuccess(
     "a load that a majority can store",
     harness.write("data/", 10 * MIB),
   );
   await harness.testbed.runFor(10_000);
-  await harness.requirePromptEtcdReply(stuck);
+  await harness.requireTimelyEtcdReply(stuckNode);
   if (cause === "deleted") return;
-  deviceOf(stuck).otherProgramsBytes = 0;
+  deviceOf(stuckNode).otherProgramsBytes = 0;
   await harness.requireHealthy();
 };
 
@@ -106,7 +106,7 @@ const lostSnapshots: Scenario = async (harness, random) => {
   for (const device of devices) device.setSnapshotLost(true);
   await harness.requireWithin(
     "new snapshots",
-    () => devices.every((one) => !one.isSnapshotLost),
+    () => devices.every((device) => !device.isSnapshotLost),
     5000,
   );
   await harness.requireHealthy();
@@ -147,7 +147,7 @@ const slowSnapshots: Scenario = async (harness, random) => {
     requireInvariant(isBounded, "Bounded Windows", () => "a log outgrows its allowance");
   }
   await harness.requireSuccess("the bulk load", load);
-  for (const node of leaderAndFollowers) await harness.requirePromptEtcdReply(node);
+  for (const node of leaderAndFollowers) await harness.requireTimelyEtcdReply(node);
 };
 
 const SCENARIO_BY_FAULT: Record<DiskFault, Scenario> = {

@@ -31,25 +31,25 @@ export class RunningMember {
   readonly driver: RaftDriver<KvResult>;
   readonly stateMachine: KvStateMachine;
   /** The Raft driver together with the simulated transport through which peers and clients reach it. */
-  readonly fabric: NodeFabric;
+  readonly networkedNode: NodeFabric;
   readonly leaseMonitor: LeaseMonitor;
   /** Whether the member has restored its state and is listening. */
   isReady = false;
   /** Membership changes that were requested but not yet processed. */
   pendingMembershipChanges = 0;
-  readonly #boot: BootContext;
+  readonly #bootContext: BootContext;
   readonly #fullDiskChecker: FullDiskChecker;
   #core: RaftCore | null = null;
 
   /** Starts from the disk's contents. Throws `StorageError` if they are damaged. */
   constructor(boot: BootContext, data: MemberData, autoJoinHooks?: AutoJoinHooks) {
     const { world, settings, process, random } = boot;
-    this.#boot = boot;
+    this.#bootContext = boot;
     this.data = data;
     this.process = process;
     this.#fullDiskChecker = new FullDiskChecker(data.id);
-    const stallMs = (settings.raft.heartbeatTicks + 1) * settings.tickIntervalMs;
-    this.leaseMonitor = new LeaseMonitor(data.id, stallMs, process);
+    const stallThresholdMs = (settings.raft.heartbeatTicks + 1) * settings.tickIntervalMs;
+    this.leaseMonitor = new LeaseMonitor(data.id, stallThresholdMs, process);
     if (data.sharesOriginalChecker) forkInvariantChecker([data]);
     const { lastIncludedIndex, lastIncludedTerm } = data.disk.snapshot;
     data.snapshots.keepOnly(lastIncludedIndex, lastIncludedTerm);
@@ -59,21 +59,21 @@ export class RunningMember {
       world.componentOverrides.createStateMachine?.() ??
       new KvStateMachine(settings.createApplication?.(boot));
     const components = this.#createComponents();
-    this.fabric =
+    this.networkedNode =
       world.streams === null ? messageFabric(components) : streamFabric(components, autoJoinHooks);
-    this.driver = this.fabric.driver;
+    this.driver = this.networkedNode.driver;
   }
 
   /** Restores the state, and then listens. */
   restoreAndListen(): void {
     const { lastIncludedIndex } = this.data.disk.snapshot;
-    const { fabric, stateMachine } = this;
+    const { networkedNode, stateMachine } = this;
     this.driver.restore(() => {
       this.#checkRestored(lastIncludedIndex);
       this.isReady = true;
-      fabric.begin();
-      if (fabric.servingNode !== null) {
-        this.#boot.settings.onServing?.(fabric.servingNode, stateMachine);
+      networkedNode.begin();
+      if (networkedNode.servingNode !== null) {
+        this.#bootContext.settings.onServing?.(networkedNode.servingNode, stateMachine);
       }
     });
   }
@@ -84,7 +84,7 @@ export class RunningMember {
    */
   refusesWrites(): boolean {
     if (this.storage.state() === "ok" || this.driver.view().role !== "leader") return false;
-    this.#boot.world.coverage.add("writesRefusedByFullDisks");
+    this.#bootContext.world.coverage.add("writesRefusedByFullDisks");
     return true;
   }
 
@@ -96,13 +96,13 @@ export class RunningMember {
     // Check that a leader with a full disk rejects writes. The server's request router does the
     // rejecting, so skip the check if the node runs no server. That is the case when the simulated
     // network passes whole messages instead of byte streams.
-    if (this.#core === null || this.fabric.servingNode === null) return;
+    if (this.#core === null || this.networkedNode.servingNode === null) return;
     this.#fullDiskChecker.checkAfterTurn(disk.trouble.isFull, this.#core);
   }
 
   /** Checks the node's leader lease, if it holds one, even if no client is reading. */
   #checkLease(): void {
-    if (!this.#boot.settings.raft.leaseReads) return;
+    if (!this.#bootContext.settings.raft.leaseReads) return;
     const readIndex = this.driver.leaseRead();
     if (readIndex === null) return;
     const view = this.driver.view();
@@ -112,7 +112,7 @@ export class RunningMember {
   }
 
   #createStorage(random: SeededRandom): CrashableStorage {
-    const { world, settings } = this.#boot;
+    const { world, settings } = this.#bootContext;
     const { sqliteDirectory, diskSpeed } = settings;
     const createDefaultStorage = (context: SimStorageContext): CrashableStorage =>
       sqliteDirectory === null
@@ -131,19 +131,19 @@ export class RunningMember {
   }
 
   #storageFailed(reason: string): void {
-    const { world, settings, exit } = this.#boot;
+    const { world, settings, exit } = this.#bootContext;
     world.trace.record("disk failed", settings.machine, reason);
     (settings.onStorageFailed ?? exit)();
   }
 
   #createComponents(): NodeComponents {
     const { id, disk, identity } = this.data;
-    const { settings, random } = this.#boot;
+    const { settings, random } = this.#bootContext;
     const { raft, diskSpeed, createObserver } = settings;
     const { stateMachine, storage } = this;
     const checkingObserver = this.#createObserver();
     return {
-      ...this.#boot,
+      ...this.#bootContext,
       config: { ...raft, nodeId: id },
       stateMachine,
       data: this.data,
@@ -166,7 +166,7 @@ export class RunningMember {
 
   readonly #createCore: CreateCore = (...args) => {
     const { id, checker } = this.data;
-    const { componentOverrides } = this.#boot.world;
+    const { componentOverrides } = this.#bootContext.world;
     const core = (componentOverrides.createCore ?? ((...coreArgs) => new RaftCore(...coreArgs)))(
       ...args,
     );
@@ -175,14 +175,14 @@ export class RunningMember {
     // Tests substitute a deliberately broken Raft core to prove that the checkers catch its bug.
     // The checks of each Raft step would catch the bug first, leaving the other checkers untested.
     // So skip the step checks for such a core, unless the test asks for them with `judgesSteps`.
-    const checksSteps =
+    const shouldCheckSteps =
       componentOverrides.createCore === undefined || componentOverrides.judgesSteps === true;
-    if (checksSteps) checker.startCheckingSteps(core, args[0]);
+    if (shouldCheckSteps) checker.startCheckingSteps(core, args[0]);
     return core;
   };
 
   #createObserver(): DriverObserver<KvResult> {
-    const { coverage, trace, streams } = this.#boot.world;
+    const { coverage, trace, streams } = this.#bootContext.world;
     const { data, stateMachine, leaseMonitor } = this;
     const { id } = data;
     return {
@@ -206,7 +206,7 @@ export class RunningMember {
       },
       onSnapshotInstalled: ({ lastIncludedIndex }) => {
         coverage.add("snapshotsInstalled");
-        coverage.add("watchesOverSnapshots", this.fabric.watches?.watcherCount ?? 0);
+        coverage.add("watchesOverSnapshots", this.networkedNode.watches?.watcherCount ?? 0);
         trace.record("install", id, lastIncludedIndex);
         this.#checkRestored(lastIncludedIndex);
       },
@@ -221,7 +221,7 @@ export class RunningMember {
   }
 
   #createSnapshots(random: SeededRandom): SnapshotStore {
-    const { world, settings } = this.#boot;
+    const { world, settings } = this.#bootContext;
     const { diskSpeed, snapshots } = settings;
     const create =
       world.componentOverrides.createSnapshots ??
@@ -248,7 +248,7 @@ export class RunningMember {
    * fails instead.
    */
   #simulateFileWrite(delayUs: number, done: () => void): void {
-    const { world, isAlive } = this.#boot;
+    const { world, isAlive } = this.#bootContext;
     world.scheduler.schedule(delayUs, () => {
       if (!isAlive()) return;
       const { trouble } = this.data.disk;

@@ -194,8 +194,8 @@ export class SimCluster implements SimWorld {
     const survivingBatches = this.#crashRandom.below(node.disk.unsyncedBatches + 1);
     const isTorn = this.#plan.faults.has("tornWrite");
     if (isTorn && survivingBatches < node.disk.unsyncedBatches) this.coverage.add("tornWrites");
-    const hasPower = this.#powerRandom.chance(0.5);
-    const lostBatches = node.crash(hasPower, survivingBatches, (unsyncedBytes) =>
+    const machineKeepsPower = this.#powerRandom.chance(0.5);
+    const lostBatches = node.crash(machineKeepsPower, survivingBatches, (unsyncedBytes) =>
       isTorn ? this.#randomTornWrite(unsyncedBytes) : null,
     );
     if (this.#plan.faults.has("damage") && this.#crashRandom.chance(0.3)) {

@@ -110,7 +110,7 @@ export class SimNode {
    * and the simulated network (the `fabric`) carries byte streams instead of whole messages.
    */
   get servingNode(): ServingNode | null {
-    return this.#runningMember?.fabric.servingNode ?? null;
+    return this.#runningMember?.networkedNode.servingNode ?? null;
   }
 
   get isRunning(): boolean {
@@ -239,19 +239,19 @@ export class SimNode {
     }
     trace.record("start", this.host, ++this.#startCount);
     streams?.bringHostUp(this.host);
-    const boot = this.#createProcessContext();
-    this.#processContext = boot;
+    const processContext = this.#createProcessContext();
+    this.#processContext = processContext;
     if (this.settings.autoJoin === undefined) {
-      this.#startMember(boot);
+      this.#startMember(processContext);
       return;
     }
-    const autoJoin = new AutoJoin(this, boot);
+    const autoJoin = new AutoJoin(this, processContext);
     this.#autoJoin = autoJoin;
     const run = async (): Promise<void> => {
       await autoJoin.runUntilMember();
-      if (boot.isAlive()) this.#startMember(boot);
+      if (processContext.isAlive()) this.#startMember(processContext);
     };
-    boot.process.after(0, () => void run().catch((error) => promiseLoop.fail(error)));
+    processContext.process.after(0, () => void run().catch((error) => promiseLoop.fail(error)));
   }
 
   /**
@@ -266,13 +266,13 @@ export class SimNode {
     batchesToKeep?: number,
     tearSnapshotWrite?: (unsyncedBytes: number) => TornWrite | null,
   ): number {
-    const [boot, running] = [this.#processContext, this.#runningMember];
-    if (boot === null) return 0;
+    const [processContext, running] = [this.#processContext, this.#runningMember];
+    if (processContext === null) return 0;
     const unsynced = running?.data.disk.unsyncedBatches ?? 0;
-    const survivingBatches = batchesToKeep ?? boot.random.below(unsynced + 1);
+    const survivingBatches = batchesToKeep ?? processContext.random.below(unsynced + 1);
     const lost = unsynced - survivingBatches;
     this.#world.trace.record("crash", this.host, lost, `loses ${lost} unsynced batches`);
-    boot.process.kill();
+    processContext.process.kill();
     this.#autoJoin?.waitingNode?.stop();
     running?.storage.cut(survivingBatches);
     this.#world.network?.attach(this.id, null);
@@ -340,7 +340,7 @@ export class SimNode {
 
   /** Notifies the node that it lost its connection to `peer`. */
   peerDown(peer: NodeId, refused: boolean): void {
-    this.#runningMember?.fabric.peerDown(peer, refused);
+    this.#runningMember?.networkedNode.peerDown(peer, refused);
   }
 
   /**
@@ -411,7 +411,7 @@ export class SimNode {
    * The total size of the entries applied since the last snapshot. A new snapshot could replace
    * only those entries.
    */
-  appliedBytesAboveSnapshot(): number {
+  appliedBytesSinceSnapshot(): number {
     if (this.#runningMember === null) return 0;
     const { snapshotIndex, lastApplied } = this.#runningMember.driver.view();
     const entriesSinceSnapshot = this.disk.entries.filter(
@@ -456,7 +456,7 @@ export class SimNode {
    */
   watch(request: WatchRequest, readDelayUs: () => number): SimWatch | null {
     const running = this.#listeningMember;
-    const hub = running?.fabric.watches ?? null;
+    const hub = running?.networkedNode.watches ?? null;
     if (running === null || hub === null) return null;
     const { stateMachine, process } = running;
     const { scheduler } = this.#world;
@@ -493,7 +493,7 @@ export class SimNode {
     running?.process.deliver(() => running.driver.transferLeadership(target, answer));
   }
 
-  forceTimeout(): void {
+  forceElectionTimeout(): void {
     const running = this.#listeningMember;
     running?.process.deliver(() => {
       if (running.driver.expireTimer() === "expired") this.#world.coverage.add("earlyTimeouts");
@@ -525,10 +525,10 @@ export class SimNode {
   }
 
   /** Runs the member, unless its data directory is too damaged to be repaired at startup. */
-  #startMember(boot: BootContext): void {
+  #startMember(processContext: BootContext): void {
     try {
       this.#runningMember = new RunningMember(
-        boot,
+        processContext,
         this.data,
         this.#autoJoin?.createHooks(this.data),
       );

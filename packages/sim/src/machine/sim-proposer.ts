@@ -1,7 +1,7 @@
 import type { SessionOperation } from "@quorate/wire";
 import type { ProposalOutcome } from "@quorate/node/internal/driver/driver-outcomes";
 import { decodeCommand } from "@quorate/node/internal/kv/commands/command-codec";
-import type { KvCommand, ListedChange } from "@quorate/node/internal/kv/commands/kv-command";
+import type { KvCommand, BatchableChange } from "@quorate/node/internal/kv/commands/kv-command";
 import type { KvResult } from "@quorate/node/internal/kv/commands/kv-result";
 import { hasFeature } from "@quorate/node/internal/kv/primitives/features";
 import { assert } from "@quorate/node/internal/raft/index";
@@ -23,7 +23,7 @@ export class SimProposer {
 
   /** `onStamped` is called with the timestamp of each proposed entry. */
   constructor(member: RunningMember, onStamped: (clusterTimeMs: number) => void) {
-    const { driver, fabric } = member;
+    const { driver, networkedNode } = member;
     const propose = (data: Uint8Array, done: OutcomeCallback): void => {
       const command = decodeCommand(data);
       if (command.kind !== "invalid") onStamped(command.clusterTimeMs);
@@ -36,8 +36,11 @@ export class SimProposer {
       },
     };
     this.#member = member;
-    this.#proposer = new Proposer(observedDriver, fabric.clusterClock, member.stateMachine, () =>
-      member.process.nowMs(),
+    this.#proposer = new Proposer(
+      observedDriver,
+      networkedNode.clusterClock,
+      member.stateMachine,
+      () => member.process.nowMs(),
     );
     this.#batcher = new WriteBatcher(driver, this.#proposer, {
       checkDisk: () => null,
@@ -56,7 +59,7 @@ export class SimProposer {
     this.#proposer.propose(command, session, onOutcome);
   }
 
-  #toBatchChange(command: KvCommand, session: SessionOperation | null): ListedChange | null {
+  #toBatchChange(command: KvCommand, session: SessionOperation | null): BatchableChange | null {
     const { stateMachine, driver } = this.#member;
     if (!hasFeature(stateMachine, "batchedTransactions") || driver.live.role !== "leader") {
       return null;

@@ -9,7 +9,7 @@ interface TraceEvent {
   readonly atUs: number;
   readonly kind: string;
   readonly nodeId: NodeId | null;
-  readonly subject: unknown;
+  readonly displayValue: unknown;
 }
 
 /**
@@ -36,14 +36,14 @@ export class Trace {
   }
 
   /**
-   * Records an event. `content` is hashed. `subject` is only displayed, and must not be mutated
+   * Records an event. `content` is hashed. `displayValue` is only displayed, and must not be mutated
    * afterwards, because it may be formatted later.
    */
   record(
     kind: string,
     nodeId: NodeId | null,
     content: Uint8Array | string | number,
-    subject: unknown = content,
+    displayValue: unknown = content,
   ): void {
     const atUs = this.#scheduler.nowUs;
     this.#hash.number(atUs);
@@ -52,7 +52,7 @@ export class Trace {
     if (typeof content === "number") this.#hash.number(content);
     else if (typeof content === "string") this.#hash.text(content);
     else this.#hash.bytes(content);
-    const event = { atUs, kind, nodeId, subject };
+    const event = { atUs, kind, nodeId, displayValue };
     this.#recentEvents[this.#count % RECENT_EVENTS_MAX] = event;
     this.#count++;
     if (this.#onEvent !== null) this.#onEvent(formatEvent(event));
@@ -81,10 +81,12 @@ export class Trace {
   }
 }
 
-function formatEvent({ atUs, kind, nodeId, subject }: TraceEvent): string {
+function formatEvent({ atUs, kind, nodeId, displayValue }: TraceEvent): string {
   const atMs = (atUs / 1000).toFixed(3).padStart(10);
   const text =
-    typeof subject === "string" ? subject : JSON.stringify(subject, abbreviatingReplacer);
+    typeof displayValue === "string"
+      ? displayValue
+      : JSON.stringify(displayValue, abbreviatingReplacer);
   return `${atMs} ms  ${(nodeId ?? "-").padEnd(3)} ${kind.padEnd(12)} ${text}`;
 }
 

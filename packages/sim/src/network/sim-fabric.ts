@@ -20,7 +20,7 @@ import { PORT_LIMITS } from "@quorate/node/internal/server/assembly-options";
 import { NodeAssembly } from "@quorate/node/internal/server/node-assembly";
 import type { Log } from "@quorate/node/internal/reports/log";
 import { combineObservers } from "@quorate/node/internal/reports/observers";
-import { OriginKeeper } from "@quorate/node/internal/membership/origin-keeper";
+import { OriginProposer } from "@quorate/node/internal/membership/origin-proposer";
 import type { CreateCore } from "@quorate/node/internal/driver/raft-driver";
 import { RaftDriver } from "@quorate/node/internal/driver/raft-driver";
 import { PEER_LINK_DEFAULTS } from "@quorate/node/internal/transport/tcp-transport";
@@ -95,8 +95,8 @@ function createOriginKeeper(
   getDriver: () => RaftDriver<KvResult>,
   nodeId: NodeId,
   random: Random,
-): OriginKeeper {
-  return new OriginKeeper({
+): OriginProposer {
+  return new OriginProposer({
     nodeId,
     incarnation: incarnationOf(nodeId),
     random,

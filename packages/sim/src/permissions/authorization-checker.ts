@@ -29,7 +29,7 @@ export class AuthorizationChecker {
   #lastCheckedIndex: LogIndex = 0;
   readonly #sessionOwners = new Map<number, string | null>();
   /** The session ID and serial number of every command so far. A repeated pair identifies a retry. */
-  readonly #seenSerials = new Set<string>();
+  readonly #seenCommandIds = new Set<string>();
   readonly #leaseOwners = new Map<LeaseId, string | null>();
   readonly #leaseOfKey = new Map<string, LeaseId | null>();
   /** The key changes that the store has reported, and that this checker has not processed yet. */
@@ -111,9 +111,9 @@ export class AuthorizationChecker {
    * - A command in an expired session.
    */
   #needsAuthorization({ session }: LoggedCommand, { kind }: KvResult): boolean {
-    const serial = session === null ? null : `${session.sessionId}/${session.serial}`;
-    const isRetry = serial !== null && this.#seenSerials.has(serial);
-    if (serial !== null) this.#seenSerials.add(serial);
+    const commandId = session === null ? null : `${session.sessionId}/${session.serial}`;
+    const isRetry = commandId !== null && this.#seenCommandIds.has(commandId);
+    if (commandId !== null) this.#seenCommandIds.add(commandId);
     return !isRetry && kind !== "sessionExpired" && kind !== "serialDropped";
   }
 
@@ -242,7 +242,7 @@ function requiredAccess(command: ClientCommand): CommandAccess {
   const role = REQUIRED_ROLES[command.kind];
   const emptyAccess = { reads: [], writes: [], leases: [], values: [] };
   const access: CommandAccess = role === undefined ? emptyAccess : { ...emptyAccess, role };
-  if (command.kind === "txn") addStepAccess(access, { kind: "txn", ...command.transaction });
+  if (command.kind === "txn") addOperationAccess(access, { kind: "txn", ...command.transaction });
   if (command.kind === "leaseRevoke") access.leases.push(command.leaseId);
   if (command.kind === "put") access.values.push(Buffer.from(command.value).toString());
   if (command.kind === "put" || command.kind === "delete") {
@@ -252,15 +252,17 @@ function requiredAccess(command: ClientCommand): CommandAccess {
   return access;
 }
 
-function addStepAccess(access: CommandAccess, step: Operation): void {
-  if (step.kind === "txn") {
-    access.reads.push(...step.compare.map(toSpan));
-    for (const inner of [...step.success, ...step.failure]) addStepAccess(access, inner);
+function addOperationAccess(access: CommandAccess, operation: Operation): void {
+  if (operation.kind === "txn") {
+    access.reads.push(...operation.compare.map(toSpan));
+    for (const inner of [...operation.success, ...operation.failure]) {
+      addOperationAccess(access, inner);
+    }
     return;
   }
-  if (step.kind !== "range") access.writes.push(toSpan(step));
-  if (step.kind === "range" || step.prevKv) access.reads.push(toSpan(step));
-  if (step.kind !== "put") return;
-  access.values.push(Buffer.from(step.value).toString());
-  if (step.lease !== null) access.leases.push(step.lease);
+  if (operation.kind !== "range") access.writes.push(toSpan(operation));
+  if (operation.kind === "range" || operation.prevKv) access.reads.push(toSpan(operation));
+  if (operation.kind !== "put") return;
+  access.values.push(Buffer.from(operation.value).toString());
+  if (operation.lease !== null) access.leases.push(operation.lease);
 }

@@ -37,7 +37,7 @@ export async function runPermissions(testbed: Testbed, plan: SimulationPlan): Pr
   cluster.onChange = (event) => checker.recordKeyChange(event);
   cluster.start();
   const context = { checker, leases: [], notAppliedValues: new Set<string>() };
-  const clients = new AccessClients(testbed, cluster, issuer, context);
+  const clients = new AdminAndUserClients(testbed, cluster, issuer, context);
   await requireEventually(
     testbed,
     () => checker.timeline.model.isEnabled,
@@ -81,7 +81,7 @@ async function requireEventually(
  * The simulated client programs: one for the admin, and one per user. Some time after the admin
  * replaces a user's certificate, that user's program restarts with the new certificate.
  */
-class AccessClients {
+class AdminAndUserClients {
   readonly admin: SimAccessAdmin;
   /** The client programs that are currently running. */
   readonly programs: SimProgram[] = [];
@@ -125,18 +125,18 @@ class AccessClients {
     return user;
   }
 
-  #launch(holder: Pick<Identity, "kind" | "name" | "serial">): SimProgram {
+  #launch(identity: Pick<Identity, "kind" | "name" | "serial">): SimProgram {
     const testbed = this.#testbed;
-    const host = `${holder.kind === "user" ? holder.name : holder.kind}${++this.#launchCount}`;
+    const host = `${identity.kind === "user" ? identity.name : identity.kind}${++this.#launchCount}`;
     const random = testbed.random.fork(host);
-    testbed.streams.setCertificate(host, simCertificate({ ...holder, clusterId: CLUSTER_ID }));
+    testbed.streams.setCertificate(host, simCertificate({ ...identity, clusterId: CLUSTER_ID }));
     // Restrict some users to one node, so that a follower has to forward their writes to the
     // leader.
-    const [entryHost, ...otherHosts] = random.shuffle(this.#cluster.hosts);
-    const reachesOnlyOneNode = holder.kind === "user" && random.chance(0.3);
+    const [endpointHost, ...otherHosts] = random.shuffle(this.#cluster.hosts);
+    const reachesOnlyOneNode = identity.kind === "user" && random.chance(0.3);
     if (reachesOnlyOneNode) testbed.partition(host, otherHosts);
     const endpoints = this.#cluster.endpoints.filter((endpoint) =>
-      endpoint.startsWith(`${entryHost}:`),
+      endpoint.startsWith(`${endpointHost}:`),
     );
     const program = new SimProgram(host, testbed, random, {
       endpoints,

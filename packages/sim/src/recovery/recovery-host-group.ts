@@ -31,9 +31,9 @@ export class RecoveryHostGroup extends HostGroup {
     seed: number,
     size: number,
     onEvent: ((line: string) => void) | null = null,
-    parts: NodeParts = {},
+    componentOverrides: NodeParts = {},
   ) {
-    super(new Testbed(new SeededRandom(`recovery ${seed}`), onEvent, parts), size);
+    super(new Testbed(new SeededRandom(`recovery ${seed}`), onEvent, componentOverrides), size);
   }
 
   async initialize(): Promise<void> {
@@ -76,13 +76,13 @@ export class RecoveryHostGroup extends HostGroup {
   }
 
   /**
-   * Simulates an operator who runs `quorate recover`: plans the recovery, waits for `thinkMs`, and
-   * then applies the plan without checking it.
+   * Simulates an operator who runs `quorate recover`: plans the recovery, waits for
+   * `delayBeforeApplyMs`, and then applies the plan without checking it.
    */
-  recover(thinkMs = 0, onApply: () => void = () => undefined): RecoveryCommand {
+  recover(delayBeforeApplyMs = 0, onApply: () => void = () => undefined): RecoveryCommand {
     return this.launchCommand(async (target) => {
       const { plan } = await planRecovery(target);
-      await new Promise<void>((resolve) => target.stack.after(thinkMs, resolve));
+      await new Promise<void>((resolve) => target.stack.after(delayBeforeApplyMs, resolve));
       onApply();
       const wallMs = (): number => this.wallMs;
       await applyRecovery({ ...target, planId: plan.id, lost: plan.lost, wallMs });
@@ -97,9 +97,9 @@ export class RecoveryHostGroup extends HostGroup {
     });
   }
 
-  protected override handleWrite(host: SimNode): void {
+  protected override handleNonMemberWrite(host: SimNode): void {
     this.checks.onWritten(host.volume);
-    super.handleWrite(host);
+    super.handleNonMemberWrite(host);
   }
 
   /**

@@ -45,9 +45,14 @@ export interface RecoveryReport {
 export async function simulateRecovery(
   seed: number,
   onEvent: ((line: string) => void) | null = null,
-  parts: NodeParts = {},
+  componentOverrides: NodeParts = {},
 ): Promise<RecoveryReport> {
-  const hostGroup = new RecoveryHostGroup(seed, [3, 5, 5, 7][seed % 4] ?? 3, onEvent, parts);
+  const hostGroup = new RecoveryHostGroup(
+    seed,
+    [3, 5, 5, 7][seed % 4] ?? 3,
+    onEvent,
+    componentOverrides,
+  );
   const { testbed, checks } = hostGroup;
   const random = testbed.random.fork("faults");
   return await runExclusively(testbed.promiseLoop, async () => {
@@ -94,9 +99,9 @@ async function loseMajority(
     lost.splice(random.below(lost.length), 1),
   ).flat();
   await testbed.runFor(random.between(300, 1500));
-  const heals: (() => void)[] = [];
+  const healCallbacks: (() => void)[] = [];
   for (const host of survivors.filter(() => random.chance(0.4))) {
-    heals.push(hostGroup.partition(host));
+    healCallbacks.push(hostGroup.partition(host));
     await testbed.runFor(random.pick([20, 300, 2000]));
   }
   // Usually kill only the processes, and leave the machines on, so that connections to them fail at
@@ -104,7 +109,7 @@ async function loseMajority(
   // the run could inject other faults.
   const hasPower = random.chance(0.8);
   for (const host of lost) host.crash(hasPower);
-  for (const heal of heals) heal();
+  for (const heal of healCallbacks) heal();
   if (!hasPower) await testbed.runFor(8000);
   return survivors;
 }

@@ -10,7 +10,7 @@ import type { RequestLimits, StoreView } from "./request-parts.ts";
 import { NODE_LIMITS, FieldGenerator } from "./request-parts.ts";
 import type { StoreRequestType } from "./store-requests.ts";
 import { STORE_REQUEST_GENERATORS, STORE_REQUEST_WEIGHTS } from "./store-requests.ts";
-import { drawConditionalWrite } from "./transactions.ts";
+import { drawSmallTransaction } from "./transactions.ts";
 
 export type StoreRequest = RequestOf<StoreRequestType>;
 
@@ -68,7 +68,7 @@ export class RequestGenerator {
     }
     const isConditional = this.#favorsConditionalWrites && this.#random.chance(0.6);
     const request = isConditional
-      ? { ...this.oneOf(["Txn"]), transaction: drawConditionalWrite(this.#fieldGenerator) }
+      ? { ...this.oneOf(["Txn"]), transaction: drawSmallTransaction(this.#fieldGenerator) }
       : this.oneOf(STORE_REQUEST_TYPES);
     if ("session" in request && request.session !== null) {
       this.#retryCandidates = [...this.#retryCandidates.slice(1 - RETRY_CANDIDATES_MAX), request];

@@ -49,12 +49,12 @@ export const STORE_REQUEST_GENERATORS: {
     sessions: KnownSessions,
   ) => FieldsOf<T>;
 } = {
-  Get: (fields) => ({ key: fields.key(), ...drawConsistencyOptions(fields) }),
+  Get: (fields) => ({ key: fields.key(), ...randomConsistencyOptions(fields) }),
   Range: (fields) => ({
     ...fields.rangeSelection(),
-    ...drawConsistencyOptions(fields),
-    wantsPacked: drawOptionalFlag(fields),
-    countsRest: drawOptionalFlag(fields),
+    ...randomConsistencyOptions(fields),
+    wantsPacked: randomOptionalFlag(fields),
+    countsRest: randomOptionalFlag(fields),
   }),
   Watch: (fields) => ({
     ...fields.range(),
@@ -63,15 +63,15 @@ export const STORE_REQUEST_GENERATORS: {
     noPut: fields.random.chance(0.12),
     noDelete: fields.random.chance(0.12),
     minRevision: fields.revisionOrZero(0.2),
-    wantsProgress: drawOptionalFlag(fields),
+    wantsProgress: randomOptionalFlag(fields),
   }),
   Put: (fields, sessions) => ({
-    ...drawKeyAndCondition(fields),
+    ...randomKeyAndCondition(fields),
     value: fields.value(),
     session: sessions.nextOperation(),
   }),
   Delete: (fields, sessions) => ({
-    ...drawKeyAndCondition(fields),
+    ...randomKeyAndCondition(fields),
     session: sessions.nextOperation(),
   }),
   Txn: (fields, sessions) => ({
@@ -101,7 +101,7 @@ export const STORE_REQUEST_GENERATORS: {
     keys: fields.random.chance(0.7),
     keysAfter: fields.random.pick([undefined, NO_BYTES, fields.key()]),
   }),
-  Leases: (fields) => ({ acceptsJoined: drawOptionalFlag(fields) }),
+  Leases: (fields) => ({ acceptsJoined: randomOptionalFlag(fields) }),
   OpenSession: () => ({}),
   KeepSession: (_fields, sessions) => ({ sessionId: sessions.pickSessionId() }),
   CloseSession: (_fields, sessions) => ({ sessionId: sessions.pickSessionId() }),
@@ -126,11 +126,11 @@ export const STORE_REQUEST_GENERATORS: {
   }),
 };
 
-function drawOptionalFlag({ random }: FieldGenerator): true | undefined {
+function randomOptionalFlag({ random }: FieldGenerator): true | undefined {
   return random.chance(0.5) ? true : undefined;
 }
 
-function drawConsistencyOptions(fields: FieldGenerator): Omit<FieldsOf<"Get">, "key"> {
+function randomConsistencyOptions(fields: FieldGenerator): Omit<FieldsOf<"Get">, "key"> {
   return {
     consistency: pickWeighted<ReadConsistency>(fields.random, { linearizable: 2, stale: 1 }),
     maxStalenessMs: fields.random.pick([null, null, 0, 1000]),
@@ -138,7 +138,7 @@ function drawConsistencyOptions(fields: FieldGenerator): Omit<FieldsOf<"Get">, "
   };
 }
 
-function drawKeyAndCondition(fields: FieldGenerator): Omit<FieldsOf<"Delete">, "session"> {
+function randomKeyAndCondition(fields: FieldGenerator): Omit<FieldsOf<"Delete">, "session"> {
   const key = fields.key();
   if (fields.random.chance(0.7)) return { key, ifRevision: null };
   const currentModRevision = fields.store.recordOf(key)?.modRevision ?? 0;

@@ -41,13 +41,13 @@ export function drawTransaction(fields: FieldGenerator): Transaction {
  * simple enough for the store's fast path. The rest are slightly too complex, which tests how the
  * store chooses the path.
  */
-export function drawConditionalWrite(fields: FieldGenerator): Transaction {
+export function drawSmallTransaction(fields: FieldGenerator): Transaction {
   const { random } = fields;
   const guarded = random.chance(0.4) ? drawGuardedWrite(fields) : null;
   if (guarded !== null) return guarded;
   const compare = random.chance(0.2) ? [] : [drawCompare(fields)];
   const singleKeyRange = { key: compare[0]?.key ?? fields.key(), rangeEnd: NO_BYTES };
-  const drawStep = (): Operation => {
+  const drawBranchOperation = (): Operation => {
     const drawn = drawOperation(fields, 1);
     return random.chance(0.8) ? { ...drawn, ...singleKeyRange } : drawn;
   };
@@ -58,8 +58,12 @@ export function drawConditionalWrite(fields: FieldGenerator): Transaction {
     countOnly: true,
   };
   const drawBranch = (): Operation[] => {
-    if (random.chance(0.7)) return [drawStep()];
-    return random.pick([[], [countQuery, drawStep()], [drawStep(), drawStep()]]);
+    if (random.chance(0.7)) return [drawBranchOperation()];
+    return random.pick([
+      [],
+      [countQuery, drawBranchOperation()],
+      [drawBranchOperation(), drawBranchOperation()],
+    ]);
   };
   return { compare, success: drawBranch(), failure: drawBranch() };
 }
@@ -91,10 +95,10 @@ function drawSingleKeyTransaction(fields: FieldGenerator): Transaction {
     drawOperation(fields, 1),
   );
   const success = random.shuffle([drawPut(fields), ...extraOperations]).map((step): Operation => {
-    const keyedStep = { ...step, key };
+    const operationOnKey = { ...step, key };
     return random.chance(0.3)
-      ? { kind: "txn", compare: [], success: [keyedStep], failure: [] }
-      : keyedStep;
+      ? { kind: "txn", compare: [], success: [operationOnKey], failure: [] }
+      : operationOnKey;
   });
   return { compare: [], success, failure: [] };
 }

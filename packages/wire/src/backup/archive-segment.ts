@@ -116,7 +116,9 @@ export function decodeSegment(data: Uint8Array): Segment {
   }
   const { header, entries } = parseHeaderAndEntries(body);
   const firstIndex = header.index - entries.length + 1;
-  if (entries.every(({ index }, at) => index === firstIndex + at)) return { header, entries };
+  if (entries.every(({ index }, offset) => index === firstIndex + offset)) {
+    return { header, entries };
+  }
   throw new BackupError("damaged", `its entries do not lead up to index ${header.index}`);
 }
 

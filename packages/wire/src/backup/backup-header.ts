@@ -31,7 +31,7 @@ const HEADER = t.map("backup header", {
   /** Taken without a read barrier, so writes that were acknowledged earlier may be missing. */
   isStale: t.boolean,
   /** If set, only nodes with a TLS certificate can restore this backup. */
-  requiresTls: t.laxFlag,
+  requiresTls: t.lenientFlag,
   /**
    * Users and permissions are known to be current only up to this time. Set when the backup is
    * taken from a surviving node during recovery from quorum loss, because that node may be far

@@ -156,9 +156,9 @@ class Restore {
     return signal?.aborted !== true && stack.nowMs() < this.#deadlineMs;
   }
 
-  #extendDeadline(loadMs = 0): void {
+  #extendDeadline(loadingAllowanceMs = 0): void {
     const { stack, timeoutMs, extraMs } = this.#options;
-    this.#deadlineMs = stack.nowMs() + timeoutMs + loadMs + (extraMs?.() ?? 0);
+    this.#deadlineMs = stack.nowMs() + timeoutMs + loadingAllowanceMs + (extraMs?.() ?? 0);
   }
 
   async #checkServing(leader: SurveyedNode): Promise<InitFailure | null> {

@@ -23,7 +23,7 @@ import { refuseForMemory } from "./restore-memory.ts";
  * reuses the first revision of the interrupted attempt. That revision must be recent, or another
  * restore might have issued higher revisions in the meantime.
  */
-const RESUME_WINDOW_REVISIONS = 10 * 60 * 1e6;
+const RESUME_WINDOW_MICROSECONDS = 10 * 60 * 1e6;
 
 export interface RestoreGoal {
   /**
@@ -110,7 +110,10 @@ export function nextRestoreStep(survey: Survey, goal: RestoreGoal): InitStep {
 
 function restoreReservation(nodes: readonly SurveyedNode[], goal: RestoreGoal): Reservation {
   const { id, header, sizeBytes, later } = goal.backup;
-  const minRevision = Math.max(goal.revision - RESUME_WINDOW_REVISIONS, (later?.revision ?? 0) + 1);
+  const minRevision = Math.max(
+    goal.revision - RESUME_WINDOW_MICROSECONDS,
+    (later?.revision ?? 0) + 1,
+  );
   const resumableRevisions = nodes.flatMap((node) => {
     const { founders = [], restore } = currentReservation(node) ?? {};
     const isSameRestore = restore?.backupId === id && sameFounders(founders, toFounders(nodes));

@@ -240,7 +240,7 @@ export class Connection {
     ) {
       return;
     }
-    this.#pacer?.setBypassed(true);
+    this.#pacer?.setPacingSuspended(true);
     this.#applyPause();
     this.#settings.stack.soon(() => this.#notifyIfDrained());
   }
@@ -263,7 +263,7 @@ export class Connection {
     const hadBacklog = this.backlogBytes > 0;
     if (this.isPaused) this.#socket.pause();
     else if (this.#handlers !== null) this.#socket.resume();
-    this.#pacer?.setBypassed(isPaused);
+    this.#pacer?.setPacingSuspended(isPaused);
     if (hadBacklog && isPaused) this.#settings.stack.soon(() => this.#notifyIfDrained());
   }
 
@@ -334,7 +334,7 @@ export class Connection {
 
   /** Writes the queued messages, then closes. `onClose(null)` follows within a second. */
   close(): void {
-    this.#pacer?.setBypassed(true);
+    this.#pacer?.setPacingSuspended(true);
     this.#socket.end(null);
   }
 
@@ -361,7 +361,7 @@ export class Connection {
       this.#socket.destroy(error);
       return;
     }
-    this.#pacer?.setBypassed(true);
+    this.#pacer?.setPacingSuspended(true);
     this.send(reason);
     this.#socket.end(error);
   }

@@ -196,7 +196,7 @@ function handshake(
           return;
         }
         timer.cancel();
-        callbacks.resolve(createConnectionAndStartSoon(framed, remoteHello, options));
+        callbacks.resolve(createConnectionWithDeferredStart(framed, remoteHello, options));
       },
       onProtocolViolation: (error) => framed.destroy(error),
       onBatchEnd: () => undefined,
@@ -217,7 +217,7 @@ function handshake(
  * Creates the connection, but starts it asynchronously, so that no handler runs before the caller
  * has received the connection.
  */
-function createConnectionAndStartSoon(
+function createConnectionWithDeferredStart(
   framed: FramedSocket,
   remoteHello: Hello,
   options: HandshakeOptions,

@@ -75,11 +75,11 @@ export class FairQueue<Job extends object> {
 
   /**
    * Makes room in the queue: removes and returns the newest job of the owner that has the most
-   * jobs. If `preferredOwner` is tied for the most jobs, that owner loses a job.
+   * jobs. If `tieBreakOwner` is tied for the most jobs, that owner loses a job.
    */
-  shed(preferredOwner: object | string): Job | undefined {
-    let owner: unknown = preferredOwner;
-    let busiestOwnerJobs = this.#jobsByOwner.get(preferredOwner) ?? new Set<Job>();
+  shed(tieBreakOwner: object | string): Job | undefined {
+    let owner: unknown = tieBreakOwner;
+    let busiestOwnerJobs = this.#jobsByOwner.get(tieBreakOwner) ?? new Set<Job>();
     for (const [other, jobs] of this.#jobsByOwner) {
       if (jobs !== null && jobs.size > busiestOwnerJobs.size) {
         [owner, busiestOwnerJobs] = [other, jobs];

@@ -160,7 +160,7 @@ export class FramedSocket {
 
   /** Bytes of input that {@link admissionReader} has not delivered yet. */
   get undeliveredInboundBytes(): number {
-    return (this.admissionReader?.heldBytes ?? 0) + (this.#socket.readableLength ?? 0);
+    return (this.admissionReader?.bufferedBytes ?? 0) + (this.#socket.readableLength ?? 0);
   }
 
   /** Limits the size of a body, starting with the next frame. */
@@ -244,7 +244,7 @@ export class FramedSocket {
     if (chunks.length > 1) this.#socket.cork();
     for (const chunk of chunks) {
       const canWriteMore = hasUnsentData
-        ? this.#writeAfterUnsent(chunk)
+        ? this.#writeToBackloggedSocket(chunk)
         : this.#socket.write(chunk);
       if (canWriteMore === false) this.#isFull = true;
     }
@@ -256,7 +256,7 @@ export class FramedSocket {
    * stays queued for a long time. `chunk` may be a view into a much larger buffer, and is then
    * copied so that the buffer can be freed.
    */
-  #writeAfterUnsent(chunk: Uint8Array): unknown {
+  #writeToBackloggedSocket(chunk: Uint8Array): unknown {
     this.#pendingWrites += 1;
     const startsCoalescing = !this.#isCoalescing && this.#pendingWrites >= PENDING_WRITES_MAX;
     if (startsCoalescing) this.#isCoalescing = true;

@@ -48,7 +48,7 @@ export type PermissionType = "read" | "write" | "readwrite";
 /** A role's permission on a range of keys. `write` does not include `read`. */
 export interface KeyPermission extends t.Of<typeof PERMISSION> {}
 const PERMISSION = t.tuple("permission", {
-  type: t.word<PermissionType>(["read", "write", "readwrite"]),
+  type: t.stringEnum<PermissionType>(["read", "write", "readwrite"]),
   ...KEY_RANGE_FIELDS,
 });
 

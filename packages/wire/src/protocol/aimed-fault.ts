@@ -31,7 +31,7 @@ const LINK_FAULT_FIELDS = {
   /**
    * `to`: messages that the node sends to the peer. `from`: those that it receives from the peer.
    */
-  direction: t.word(["to", "from"]),
+  direction: t.stringEnum(["to", "from"]),
   /**
    * Fraction of messages dropped, from 0 to 1. At 1 the link is cut, and new connections fail too.
    */
@@ -48,7 +48,7 @@ const FIELDS_BY_FAULT_KIND = {
     jitterMs: t.number,
   },
   disk: {
-    trouble: t.word(["slow", "full", "failing"]),
+    trouble: t.stringEnum(["slow", "full", "failing"]),
     /** Latency that a slow disk adds, in ms. */
     delayMs: t.number,
   },
@@ -57,9 +57,9 @@ const FIELDS_BY_FAULT_KIND = {
      * What happens to a matching message. `hold` delays it until the gate is removed. `drop`
      * discards it. `crash` kills the node's process with SIGKILL.
      */
-    action: t.word(["hold", "drop", "crash"]),
+    action: t.stringEnum(["hold", "drop", "crash"]),
     direction: LINK_FAULT_FIELDS.direction,
-    message: t.word<GatedMessage>([...GATED_PEER_MESSAGES, ...GATED_CLIENT_MESSAGES], "word"),
+    message: t.stringEnum<GatedMessage>([...GATED_PEER_MESSAGES, ...GATED_CLIENT_MESSAGES], "word"),
     peer: t.nullable(t.identifier),
     /** Matches only messages that carry or acknowledge an entry at this log index or later. */
     index: t.nullable(t.integer),

@@ -107,9 +107,9 @@ export const WAITING_STATUS = t.map("waiting status", {
    * True if `quorate recover` has taken this node out of its old cluster and set its data aside.
    * Otherwise absent.
    */
-  isSealed: t.laxFlag,
+  isSealed: t.lenientFlag,
   /** Present if the node supports {@link RestorePlan.unrecordedSinceMs}. */
-  acceptsUnrecorded: t.laxFlag,
+  acceptsUnrecorded: t.lenientFlag,
   /**
    * The memory limit of the node's process, if it has one. The node refuses a backup that would not
    * fit.
@@ -124,6 +124,8 @@ export const WAITING_STATUS = t.map("waiting status", {
 export function sameFounders(a: readonly Founder[], b: readonly Founder[]): boolean {
   return (
     a.length === b.length &&
-    a.every(({ id, incarnation }, at) => id === b[at]?.id && incarnation === b[at].incarnation)
+    a.every(
+      ({ id, incarnation }, index) => id === b[index]?.id && incarnation === b[index].incarnation,
+    )
   );
 }

@@ -81,16 +81,20 @@ const CAPABILITIES_MAX = 16;
 export type ConnectionRole = "peer" | "client";
 
 /** A node's term, its vote in that term, and the end of its log. */
-export interface Standing extends t.ObjectOf<typeof STANDING> {}
-const STANDING = { term: t.integer, votedFor: t.nullable(t.identifier), lastIndex: t.integer };
+export interface Standing extends t.ObjectOf<typeof TERM_VOTE_AND_LAST_INDEX> {}
+const TERM_VOTE_AND_LAST_INDEX = {
+  term: t.integer,
+  votedFor: t.nullable(t.identifier),
+  lastIndex: t.integer,
+};
 
 /**
  * What one node remembers of another node's durable state, from the messages that the other node
  * sent. `votedFor` is null if the vote is not known.
  */
-export interface Acknowledged extends t.ObjectOf<typeof ACKNOWLEDGED> {}
-const ACKNOWLEDGED = {
-  ...STANDING,
+export interface Acknowledged extends t.ObjectOf<typeof ACKNOWLEDGED_STATE> {}
+const ACKNOWLEDGED_STATE = {
+  ...TERM_VOTE_AND_LAST_INDEX,
   /** The index of the last committed entry that the node has acknowledged, in any term. */
   commitIndex: t.integer,
 };
@@ -110,7 +114,7 @@ const UNCHECKED_HELLO = t.message("Hello", 0x01, {
    * Whether the sender is a node (`peer`) or a client. A node sends `peer` even when it replies to
    * a client.
    */
-  role: t.word<ConnectionRole>(["peer", "client"]),
+  role: t.stringEnum<ConnectionRole>(["peer", "client"]),
   /** The random id of the sender's data directory. Null from a client. */
   incarnation: t.nullable(t.identifier),
   /** New with each start of the sender's process, such as a random UUID. */
@@ -167,10 +171,13 @@ const UNCHECKED_HELLO = t.message("Hello", 0x01, {
   /** From a node that dials a peer: the URL at which it serves etcd's API. Absent if it does not. */
   etcdUrl: t.optional(t.text, null),
   /** From a node that dials a peer: its own term, vote and last log index. */
-  standing: t.optional<Standing>(t.tuple("standing", STANDING, t.NAME_AS_PARENT), null),
+  standing: t.optional<Standing>(
+    t.tuple("standing", TERM_VOTE_AND_LAST_INDEX, t.PARENT_NAME_ONLY),
+    null,
+  ),
   /** In the reply to a peer: what that peer has acknowledged to this node. */
   acknowledged: t.optional<Acknowledged>(
-    t.tuple("acknowledged", ACKNOWLEDGED, t.NAME_AS_PARENT),
+    t.tuple("acknowledged", ACKNOWLEDGED_STATE, t.PARENT_NAME_ONLY),
     null,
   ),
   /**
@@ -199,9 +206,9 @@ const UNCHECKED_HELLO = t.message("Hello", 0x01, {
    * From a node: its version of the client API, which determines the requests that it supports.
    * Releases up to 0.3.0 have version 0.
    */
-  requestLevel: t.orNil(t.optional(t.integer, 0)),
+  requestLevel: t.nilAsMissing(t.optional(t.integer, 0)),
   /** From a node: it has the setting `slow`, so a client should wait ten times as long for it. */
-  isSlow: t.orNil(t.flag),
+  isSlow: t.nilAsMissing(t.flag),
 });
 
 /**
@@ -234,7 +241,7 @@ export type HelloRefusalCode = (typeof HELLO_REFUSAL_CODES)[number];
 /** Sent instead of a {@link Hello}; the connection closes after it. */
 export interface HelloRefused extends t.Of<typeof HELLO_REFUSED> {}
 export const HELLO_REFUSED = t.message("HelloRefused", 0x02, {
-  code: t.word<HelloRefusalCode>(HELLO_REFUSAL_CODES, "word"),
+  code: t.stringEnum<HelloRefusalCode>(HELLO_REFUSAL_CODES, "word"),
   /** What is wrong. */
   message: t.truncatedText,
   /** A command or setting that fixes it. */

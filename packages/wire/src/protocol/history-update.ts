@@ -19,7 +19,7 @@ const EPOCH = t.tuple(
     /** The store's revision when the epoch began. */
     revision: t.integer,
   },
-  t.NAME_AS_PARENT,
+  t.PARENT_NAME_ONLY,
 );
 
 export const EPOCHS = t.where(

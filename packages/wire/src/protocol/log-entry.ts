@@ -41,7 +41,7 @@ function sortedListField<T>(
 /** An optional list, which the encoder omits if it is empty. */
 function omittedIfEmpty<T>(field: t.Field<readonly T[]>): t.Optional<readonly T[]> {
   const encode = (values: readonly T[]) => (values.length === 0 ? null : field.encode(values));
-  return t.orEmpty(t.optional({ ...field, encode }, null));
+  return t.emptyAsMissing(t.optional({ ...field, encode }, null));
 }
 
 /** A member and its address. */
@@ -53,7 +53,7 @@ const ADDRESS_FIELDS = {
 };
 export const ADDRESS_MAPS = t.list<MemberAddress>(t.map("address map", ADDRESS_FIELDS));
 const SORTED_ADDRESS_PAIRS = sortedListField<MemberAddress>(
-  t.tuple("address pair", ADDRESS_FIELDS, t.NAME_AS_PARENT),
+  t.tuple("address pair", ADDRESS_FIELDS, t.PARENT_NAME_ONLY),
   ({ id }) => id,
 );
 
@@ -64,7 +64,7 @@ const SORTED_ADDRESS_PAIRS = sortedListField<MemberAddress>(
 export interface Founder extends t.ObjectOf<typeof FOUNDER_FIELDS> {}
 const FOUNDER_FIELDS = { id: t.identifier, incarnation: t.identifier };
 export const FOUNDER_MAPS = t.list<Founder>(t.map("node map", FOUNDER_FIELDS));
-const FOUNDER_PAIR = t.tuple("node", FOUNDER_FIELDS, t.NAME_AS_PARENT);
+const FOUNDER_PAIR = t.tuple("node", FOUNDER_FIELDS, t.PARENT_NAME_ONLY);
 export const FOUNDERS = sortedListField<Founder>(
   // Any field added to this tuple must be an identifier, because released decoders validate every
   // element as one.
@@ -88,7 +88,7 @@ export const REPLACED_ORIGINS = t.where(
   ({ length }) => length <= REPLACES_MAX,
 );
 /** Like {@link REPLACED_ORIGINS}, but optional. */
-export const REPLACES = t.orEmpty(t.optional(REPLACED_ORIGINS, null));
+export const REPLACES = t.emptyAsMissing(t.optional(REPLACED_ORIGINS, null));
 
 /**
  * Identifies one history of a cluster. Each bootstrap, restore or recovery starts a new history,
@@ -114,7 +114,7 @@ const ORIGIN = t.tuple(
      */
     replaces: omittedIfEmpty(REPLACED_ORIGINS),
   },
-  t.NAME_AS_PARENT,
+  t.PARENT_NAME_ONLY,
 );
 
 /**
@@ -153,11 +153,11 @@ const UNCHECKED_CONFIGURATION = t.tuple(
     votersOutgoing: SORTED_NODE_IDS,
     learners: SORTED_NODE_IDS,
     /** Learners that the leader promotes to voters once they have caught up (Diss. §4.2.1). */
-    staging: t.orNil(t.addedLater(SORTED_NODE_IDS, [])),
+    staging: t.nilAsMissing(t.addedLater(SORTED_NODE_IDS, [])),
     /** The members' addresses, sorted by id. Members with an unknown address are omitted. */
-    addresses: t.orNil(t.addedLater(SORTED_ADDRESS_PAIRS, [])),
+    addresses: t.nilAsMissing(t.addedLater(SORTED_ADDRESS_PAIRS, [])),
     /** The ids of all former members. They can never be added again. */
-    retired: t.orNil(t.addedLater(SORTED_NODE_IDS, [])),
+    retired: t.nilAsMissing(t.addedLater(SORTED_NODE_IDS, [])),
     /** Absent until a leader has created the {@link Origin}. Every later configuration includes it. */
     origin: t.optional<Origin>(ORIGIN, null),
     /**

@@ -45,8 +45,8 @@ export interface NodeEvent extends t.Of<typeof EVENT> {}
 const EVENT = t.map("event", {
   /** Increases by one with each event. It starts over when the node's process restarts. */
   sequence: t.integer,
-  kind: t.word<NodeEventKind>(NODE_EVENT_KINDS, "word"),
-  severity: t.word<EventSeverity>(["info", "good", "warning", "bad"]),
+  kind: t.stringEnum<NodeEventKind>(NODE_EVENT_KINDS, "word"),
+  severity: t.stringEnum<EventSeverity>(["info", "good", "warning", "bad"]),
   /** The node's current term. */
   term: t.integer,
   /** Milliseconds since the Unix epoch on the node's wall clock: for display only. */

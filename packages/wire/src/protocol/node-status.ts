@@ -5,7 +5,7 @@ import { REPLACED_ORIGINS } from "./log-entry.ts";
 import { REFUSAL_CODE } from "./older-texts.ts";
 
 export type Role = t.Of<typeof ROLE>;
-const ROLE = t.word(["follower", "preCandidate", "candidate", "leader"]);
+const ROLE = t.stringEnum(["follower", "preCandidate", "candidate", "leader"]);
 
 /**
  * A member's role in the configuration.
@@ -13,7 +13,7 @@ const ROLE = t.word(["follower", "preCandidate", "candidate", "leader"]);
  * - `leaving`: a member that is being removed by the membership change in progress.
  */
 export type MemberRole = t.Of<typeof MEMBER_ROLE>;
-const MEMBER_ROLE = t.word(["voter", "learner", "staging", "leaving"]);
+const MEMBER_ROLE = t.stringEnum(["voter", "learner", "staging", "leaving"]);
 
 export interface MemberStatus extends t.Of<typeof MEMBER> {}
 const MEMBER = t.map("member", {
@@ -32,7 +32,7 @@ const MEMBER = t.map("member", {
    * Present during a membership change if the member votes in the new configuration, but not in the
    * old one.
    */
-  incoming: t.orNil(t.flag),
+  incoming: t.nilAsMissing(t.flag),
   /**
    * The URL at which the member serves etcd's API. Absent if the member does not serve that API, or
    * has not connected since the reporting node started.
@@ -42,7 +42,7 @@ const MEMBER = t.map("member", {
    * Present on a voter that replaced another member automatically, until an operator confirms it
    * with `member promote`.
    */
-  provisional: t.orNil(t.flag),
+  provisional: t.nilAsMissing(t.flag),
 });
 
 /** A node's view of one peer. The replication fields are null unless the node is the leader. */
@@ -53,7 +53,7 @@ const PEER = t.map("peer", {
   connected: t.boolean,
   matchIndex: t.nullable(t.integer),
   nextIndex: t.nullable(t.integer),
-  replication: t.nullable(t.word(["probe", "replicate", "snapshot"])),
+  replication: t.nullable(t.stringEnum(["probe", "replicate", "snapshot"])),
   /** Entries sent and not yet acknowledged. */
   inFlightEntries: t.nullable(t.integer),
   /** Milliseconds since the peer was last heard from, on any connection. */
@@ -84,7 +84,7 @@ const PEER = t.map("peer", {
 });
 
 export type StorageState = t.Of<typeof STORAGE_STATE>;
-const STORAGE_STATE = t.word(["ok", "stalled", "full"]);
+const STORAGE_STATE = t.stringEnum(["ok", "stalled", "full"]);
 
 /** A run of consecutive log entries with the same term. */
 export interface TermRun extends t.Of<typeof TERM_RUN> {}
@@ -105,7 +105,7 @@ const SECURITY = t.map("security", {
    * Whether the node uses TLS. `plaintext`: the node has no certificate. `optional`: it accepts
    * both TLS and plaintext. `required`: it accepts only TLS.
    */
-  mode: t.word(["plaintext", "optional", "required"]),
+  mode: t.stringEnum(["plaintext", "optional", "required"]),
   isAuthEnabled: t.boolean,
   listensBeyondLoopback: t.boolean,
   /** The id of the CA that signed the node's certificate. Null without one. */
@@ -232,7 +232,7 @@ const STATUS = t.map("status", {
    */
   origin: t.defaulted(t.nullable(t.identifier), null),
   /** The `origin` values that this cluster had before its restores or recoveries, newest first. */
-  replaces: t.orNil(t.defaulted(REPLACED_ORIGINS, [])),
+  replaces: t.nilAsMissing(t.defaulted(REPLACED_ORIGINS, [])),
   /** Present while the node has no data and is not a member. It then reports an empty log. */
   waiting: t.defaulted(t.nullable<WaitingStatus>(WAITING_STATUS), null),
   /** Number of open client sessions. */

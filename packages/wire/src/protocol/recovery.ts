@@ -87,7 +87,7 @@ export const RECOVERY_PLAN = t.map("plan", {
  * - `reserved`: it is sealed, and has promised to bootstrap the recovered cluster.
  */
 export type SurvivorPhase = t.Of<typeof PHASE>;
-const PHASE = t.word(["leader", "member", "retired", "sealing", "sealed", "reserved"]);
+const PHASE = t.stringEnum(["leader", "member", "retired", "sealing", "sealed", "reserved"]);
 
 /** A node's part in a recovery. */
 export interface SurvivorState extends t.Of<typeof SURVIVOR_STATE> {}
@@ -102,5 +102,5 @@ export const SURVIVOR_STATE = t.map("survivor state", {
    */
   plan: t.nullable<RecoveryPlan>(RECOVERY_PLAN),
   /** The node runs on a cloned or rolled-back disk, and counts toward no quorum. */
-  isExcluded: t.orNil(t.flag),
+  isExcluded: t.nilAsMissing(t.flag),
 });

@@ -13,7 +13,7 @@ import { settleAllOrThrow } from "./plan-recovery.ts";
 import type { RecoveryErrorCode } from "./recovery-error.ts";
 import { RecoveryError } from "./recovery-error.ts";
 import type { Assessment } from "./recovery-plan.ts";
-import { assess, isSealed } from "./recovery-plan.ts";
+import { assessRecovery, isSealed } from "./recovery-plan.ts";
 import type { Survey } from "./survey.ts";
 import { surveyNodes, sendRecoverStep } from "./survey.ts";
 
@@ -76,7 +76,7 @@ export function applyRecovery(options: ApplyOptions): Promise<RecoveryResult> {
 
 class Recovery {
   readonly #options: ApplyOptions;
-  readonly #caller: NodeCaller;
+  readonly #requestOptions: NodeCaller;
   /**
    * The highest progress reported for each step, such as the bytes copied. The deadline is extended
    * only when a step exceeds this value, so a step that keeps starting over still times out.
@@ -88,7 +88,7 @@ class Recovery {
 
   constructor(options: ApplyOptions) {
     this.#options = options;
-    this.#caller = withRequestTimeout(options);
+    this.#requestOptions = withRequestTimeout(options);
   }
 
   async run(): Promise<RecoveryResult> {
@@ -100,14 +100,14 @@ class Recovery {
         if (!(error instanceof RecoveryError && TRANSIENT_CODES.includes(error.code))) throw error;
         if (this.#isPastDeadline) throw error;
       }
-      await pauseBeforeRetry(this.#caller);
+      await pauseBeforeRetry(this.#requestOptions);
     }
   }
 
   async #attempt(): Promise<RecoveryResult> {
     const { endpoints, planId } = this.#options;
     const survivorAddresses = this.#plan?.survivors.map(({ address }) => address) ?? [];
-    const survey = await surveyNodes(this.#caller, [...endpoints, ...survivorAddresses]);
+    const survey = await surveyNodes(this.#requestOptions, [...endpoints, ...survivorAddresses]);
     const recoveredNodes = survey.nodes.filter(
       (node) => !isSealed(node) && node.plan?.id === planId,
     );
@@ -126,7 +126,7 @@ class Recovery {
     await settleAllOrThrow(
       assessment.plan.survivors.map((one) => this.#seal(one, assessment.plan)),
     );
-    const backup = new SurvivorBackup(this.#caller, assessment.source.log);
+    const backup = new SurvivorBackup(this.#requestOptions, assessment.source.log);
     this.#backupSummary = await this.#verifyAndSave(backup);
     const leader = await this.#bootstrap(assessment.plan, backup, this.#backupSummary);
     return { plan: assessment.plan, leader, copy: this.#backupSummary };
@@ -139,7 +139,7 @@ class Recovery {
    */
   #validatePlan(survey: Survey): Assessment {
     const { planId, lost } = this.#options;
-    const assessment = assess(survey);
+    const assessment = assessRecovery(survey);
     if (assessment instanceof RecoveryError) throw assessment;
     const { plan } = assessment;
     const undeclaredLostMembers = assessment.lost.filter(({ id }) => !lost.includes(id));
@@ -180,13 +180,13 @@ class Recovery {
   /** Resolves once the survivor has set its old data aside and accepts connections again. */
   async #seal({ name, address }: PlannedSurvivor, plan: RecoveryPlan): Promise<void> {
     for (;;) {
-      const node = await sendRecoverStep(this.#caller, address, "seal", plan);
+      const node = await sendRecoverStep(this.#requestOptions, address, "seal", plan);
       if (typeof node !== "string" && node.phase !== "sealing") break;
       if (this.#isPastDeadline) {
         const why = typeof node === "string" ? [node] : [];
         throw new RecoveryError("unreachable", `${name} has not confirmed that it is sealed`, why);
       }
-      await pauseBeforeRetry(this.#caller);
+      await pauseBeforeRetry(this.#requestOptions);
     }
     this.#extendDeadlineOnProgress(`seal ${name}`, 1);
   }
@@ -216,7 +216,7 @@ class Recovery {
     const members = plan.survivors.map(({ name, address }) => ({ id: name, address }));
     try {
       const { leader } = await restoreCluster({
-        ...this.#caller,
+        ...this.#requestOptions,
         timeoutMs,
         extraMs,
         endpoints: members.map(({ address }) => address),
@@ -247,7 +247,7 @@ class Recovery {
     { failures }: Survey,
   ): Promise<NodeStatus> {
     this.#extendDeadlineOnProgress("founded", 1);
-    const node = address === undefined ? null : await surveyNode(this.#caller, address);
+    const node = address === undefined ? null : await surveyNode(this.#requestOptions, address);
     if (node !== null && "status" in node && node.status.role === "leader") return node.status;
     const message = "the new lineage is founded, but has no leader yet";
     throw new RecoveryError("unfinished", message, [...failures.values()]);

@@ -5,7 +5,7 @@ import type { NodeId } from "../protocol/ids.ts";
 import type { RecoveryErrorCode } from "./recovery-error.ts";
 import { RecoveryError } from "./recovery-error.ts";
 import type { Assessment } from "./recovery-plan.ts";
-import { assess, isSealed, checkSameCluster } from "./recovery-plan.ts";
+import { assessRecovery, isSealed, checkSameCluster } from "./recovery-plan.ts";
 import { surveyNodes, sendRecoverStep } from "./survey.ts";
 
 /**
@@ -43,7 +43,7 @@ export async function planRecovery(target: RecoveryTarget): Promise<Assessment> 
   const caller = withRequestTimeout(target);
   const beganMs = stack.nowMs();
   for (;;) {
-    const outcome = assess(await surveyNodes(caller, endpoints));
+    const outcome = assessRecovery(await surveyNodes(caller, endpoints));
     if (!(outcome instanceof RecoveryError)) return outcome;
     const retryMs = RETRY_MS_BY_CODE[outcome.code] ?? 0;
     const waitMaxMs = Math.min(

@@ -39,7 +39,7 @@ export interface Assessment {
  * still reports the log that it had before. So running an interrupted recovery again produces the
  * same plan.
  */
-export function assess(survey: Survey): Assessment | RecoveryError {
+export function assessRecovery(survey: Survey): Assessment | RecoveryError {
   const bootstrappingError = checkNotBootstrapping(survey.nodes);
   if (bootstrappingError !== null) return bootstrappingError;
   const nodes = currentMembers(survey.nodes);
@@ -68,7 +68,7 @@ export function assess(survey: Survey): Assessment | RecoveryError {
       chosenLog,
     ) ??
     checkNoCopiedDisks(nodes) ??
-    checkLostAreDisconnected(survivors, lost) ??
+    checkLostMembersAreDisconnected(survivors, lost) ??
     checkAddressesAndNames(survivors);
   if (blockingError !== null) return blockingError;
   const source = survivors.reduce((a, b) => (b.log === chosenLog ? b : a));
@@ -181,7 +181,7 @@ function isQuorum({ voters, votersOutgoing }: SurvivorLog, ids: readonly NodeId[
   return isMajority(voters) && (votersOutgoing.length === 0 || isMajority(votersOutgoing));
 }
 
-function checkLostAreDisconnected(
+function checkLostMembersAreDisconnected(
   survivors: readonly Survivor[],
   lost: readonly LostMember[],
 ): RecoveryError | null {

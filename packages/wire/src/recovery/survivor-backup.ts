@@ -34,7 +34,7 @@ export class SurvivorBackup {
    * @param shouldKeepWaiting Gets the number of bytes that the node has processed so far. If it
    * returns false, the wait fails.
    */
-  async waitUntilWritten(shouldKeepWaiting: (workedBytes: number) => boolean): Promise<number> {
+  async waitUntilWritten(shouldKeepWaiting: (processedBytes: number) => boolean): Promise<number> {
     for (;;) {
       const { sizeBytes, workedBytes } = await this.#requestChunk(Number.MAX_SAFE_INTEGER);
       if (sizeBytes !== null) return sizeBytes;

@@ -65,7 +65,11 @@ test("AdmissionReader: handles requests in arrival order, regardless of how the 
       if (random.chance(0.5)) reader.resume();
     }
     while (reader.isWaiting) reader.resume();
-    assert.deepEqual([seen, reader.heldBytes], [frames.map((_, at) => at + 1), 0], `seed ${seed}`);
+    assert.deepEqual(
+      [seen, reader.bufferedBytes],
+      [frames.map((_, at) => at + 1), 0],
+      `seed ${seed}`,
+    );
   }
 });
 
@@ -81,7 +85,7 @@ test("AdmissionReader: the body of a discarded request is not buffered, even if 
   const stream = [data, encodeFrame({ type: "Fragment", isFirst: true, roundTripMs: 0, data })];
   for (const chunk of cut(Buffer.concat(stream), random)) {
     reader.push(chunk);
-    assert.ok(reader.heldBytes < 100);
+    assert.ok(reader.bufferedBytes < 100);
   }
 });
 

@@ -6,7 +6,12 @@ import type { DialOptions, ListenerSecurity, ListenOptions, TlsMaterial } from "
 import { ConnectionError } from "@quorate/wire/net";
 import type { ClusterKey, Validity } from "@quorate/wire/pki";
 import { createClusterKey, issueNodeCertificate, issueUserCertificate } from "@quorate/wire/pki";
-import { connectTo, helloFrom, type Host, startHost } from "../../../testkit/src/peers.ts";
+import {
+  connectTo,
+  helloFrom,
+  type RecordingListener,
+  startRecordingListener,
+} from "../../../testkit/src/peers.ts";
 
 export const KEY: ClusterKey = await createClusterKey("c1");
 
@@ -40,8 +45,8 @@ export function secureHost(
   t: TestContext,
   security: Partial<ListenerSecurity> = {},
   options: Partial<ListenOptions> = {},
-): Promise<Host> {
-  return startHost(t, { security: setupOf(N1, security), ...options });
+): Promise<RecordingListener> {
+  return startRecordingListener(t, { security: setupOf(N1, security), ...options });
 }
 
 export function peerHello(from: string): Hello {

@@ -9,7 +9,7 @@ import { elapse, ManualTime, steppedStack, until } from "../../../testkit/src/ma
 import {
   connectTo,
   helloFrom,
-  startHost,
+  startRecordingListener,
   rawServer,
   rawSocket,
 } from "../../../testkit/src/peers.ts";
@@ -30,7 +30,7 @@ function requestIds(messages: readonly WireMessage[]): number[] {
 }
 
 test("Connection: carries messages both ways, in order, small and large mixed", async (t) => {
-  const server = await startHost(t);
+  const server = await startRecordingListener(t);
   const { connection, recorder } = await connectTo(t, server.address);
   const sent = Array.from({ length: 300 }, (_, i) => put(i + 1, i % 10 === 0 ? 100_000 : 20));
 
@@ -48,7 +48,7 @@ test("Connection: carries messages both ways, in order, small and large mixed", 
 });
 
 test("Connection: exposes the remote side's handshake message and address", async (t) => {
-  const server = await startHost(t, { accept: () => helloFrom("n7") });
+  const server = await startRecordingListener(t, { accept: () => helloFrom("n7") });
   const { connection } = await connectTo(t, server.address);
   assert.equal(connection.remoteHello.from, "n7");
   assert.equal(connection.remoteAddress, server.address);
@@ -56,7 +56,7 @@ test("Connection: exposes the remote side's handshake message and address", asyn
 });
 
 test("Connection: messages sent in one event loop iteration arrive in one read", async (t) => {
-  const server = await startHost(t);
+  const server = await startRecordingListener(t);
   const { connection } = await connectTo(t, server.address);
   const entry = server.firstAccepted();
   const batchesBefore = entry.recorder.batchCount;
@@ -70,7 +70,7 @@ test("Connection: messages sent in one event loop iteration arrive in one read",
 });
 
 test("Connection: flush writes all queued messages to the socket at once", async (t) => {
-  const server = await startHost(t);
+  const server = await startRecordingListener(t);
   const { connection } = await connectTo(t, server.address);
   connection.send(put(1));
   connection.flush();
@@ -78,7 +78,7 @@ test("Connection: flush writes all queued messages to the socket at once", async
 });
 
 test("Connection: decodes frames that arrive one byte at a time", async (t) => {
-  const server = await startHost(t);
+  const server = await startRecordingListener(t);
   const socket = await rawSocket(t, server.listener.port);
   socket.setNoDelay(true);
   const bytes = Buffer.concat([helloFrom("slow"), put(1, 300), put(2)].map((m) => encodeFrame(m)));
@@ -94,7 +94,7 @@ test("Connection: decodes frames that arrive one byte at a time", async (t) => {
 });
 
 test("Connection: close delivers the messages already sent, and notifies each side once", async (t) => {
-  const server = await startHost(t);
+  const server = await startRecordingListener(t);
   const { connection, recorder } = await connectTo(t, server.address);
   for (let id = 1; id <= 50; id += 1) connection.send(put(id, 50_000));
 
@@ -112,7 +112,7 @@ test("Connection: close delivers the messages already sent, and notifies each si
 test("Connection: close completes without a timeout even while reading is paused", async (t) => {
   // Time stands still, so no timer can end the connection.
   const { stack } = new ManualTime();
-  const server = await startHost(t);
+  const server = await startRecordingListener(t);
   const { connection, recorder } = await connectTo(t, server.address, { stack });
   connection.pauseReading();
   server.firstAccepted().connection.send(put(1, 100_000));
@@ -126,7 +126,7 @@ test("Connection: close completes without a timeout even while reading is paused
 });
 
 test("Connection: a reset by the peer is reported through onClose, and later calls do not throw", async (t) => {
-  const server = await startHost(t);
+  const server = await startRecordingListener(t);
   const socket = await rawSocket(t, server.listener.port);
   const accepted = server.nextAccepted();
   socket.write(encodeFrame(helloFrom("rude")));
@@ -141,7 +141,7 @@ test("Connection: a reset by the peer is reported through onClose, and later cal
 });
 
 test("Connection: pauseReading holds back messages until resumeReading", async (t) => {
-  const server = await startHost(t);
+  const server = await startRecordingListener(t);
   const { connection, recorder } = await connectTo(t, server.address);
   const entry = server.firstAccepted();
   entry.connection.pauseReading();
@@ -158,7 +158,7 @@ test("Connection: pauseReading holds back messages until resumeReading", async (
 });
 
 test("Connection: resumeReading takes effect only once the send queue has drained", async (t) => {
-  const server = await startHost(t, { queueMaxBytes: Infinity });
+  const server = await startRecordingListener(t, { queueMaxBytes: Infinity });
   const { connection, recorder } = await connectTo(t, server.address);
   const other = await connectTo(t, server.address);
   const [entry, otherEntry] = server.accepted;
@@ -191,7 +191,7 @@ test("Connection: resumeReading takes effect only once the send queue has draine
 });
 
 test("Connection: destroy discards the send queue", async (t) => {
-  const server = await startHost(t, { queueMaxBytes: Infinity });
+  const server = await startRecordingListener(t, { queueMaxBytes: Infinity });
   const { connection, recorder } = await connectTo(t, server.address);
   connection.pauseReading();
   const { connection: writer, recorder: written } = server.firstAccepted();
@@ -205,7 +205,7 @@ test("Connection: destroy discards the send queue", async (t) => {
 });
 
 test("Connection: a peer that never reads is disconnected once the send queue exceeds its limit", async (t) => {
-  const server = await startHost(t, { queueMaxBytes: 1_000_000 });
+  const server = await startRecordingListener(t, { queueMaxBytes: 1_000_000 });
   const socket = await rawSocket(t, server.listener.port);
   socket.pause();
   const accepted = server.nextAccepted();
@@ -225,7 +225,7 @@ test("Connection: a peer that never reads is disconnected once the send queue ex
 });
 
 test("Connection: a peer that sends requests but reads no replies is throttled, then disconnected", async (t) => {
-  const server = await startHost(t, { keepAlive: { intervalMs: 40, silenceMs: 200 } });
+  const server = await startRecordingListener(t, { keepAlive: { intervalMs: 40, silenceMs: 200 } });
   const socket = await rawSocket(t, server.listener.port);
   socket.pause();
   const accepted = server.nextAccepted();
@@ -247,7 +247,7 @@ test("Connection: a peer that sends requests but reads no replies is throttled, 
 });
 
 test("Connection: a second handshake message closes the connection with a protocol error", async (t) => {
-  const server = await startHost(t);
+  const server = await startRecordingListener(t);
   const { connection, recorder } = await connectTo(t, server.address);
   connection.send(helloFrom("again"));
   assert.equal((await server.firstAccepted().recorder.closed)?.kind, "protocol");
@@ -257,7 +257,7 @@ test("Connection: a second handshake message closes the connection with a protoc
 test("NetworkStack: onViolation is called for a protocol error, but not for a normal close", async (t) => {
   const heard: Error[] = [];
   const stack = { ...systemStack, onViolation: (error: Error): void => void heard.push(error) };
-  const server = await startHost(t, { stack });
+  const server = await startRecordingListener(t, { stack });
   const first = await connectTo(t, server.address);
   first.connection.close();
   await server.firstAccepted().recorder.closed;
@@ -271,7 +271,7 @@ test("NetworkStack: onViolation is called for a protocol error, but not for a no
 });
 
 test("Connection: garbage after the handshake closes the connection with a protocol error", async (t) => {
-  const server = await startHost(t);
+  const server = await startRecordingListener(t);
   const rubbish = [
     Uint8Array.of(0, 0, 0, 0),
     Uint8Array.of(0xff, 0xff, 0xff, 0xff),
@@ -292,7 +292,7 @@ test("Connection: garbage after the handshake closes the connection with a proto
 // Rules: S17
 test("Keep-alive: measures the round trip and answers pings", async (t) => {
   const time = new ManualTime();
-  const server = await startHost(t);
+  const server = await startRecordingListener(t);
   const { connection } = await connectTo(t, server.address, {
     keepAlive: { intervalMs: 10, silenceMs: 2000 },
     stack: time.stack,
@@ -316,7 +316,7 @@ test("Keep-alive: closes a connection whose peer stays silent", async (t) => {
 
 test("Keep-alive: a peer that has paused reading is not timed out", async (t) => {
   const stack = steppedStack(10);
-  const server = await startHost(t, { stack });
+  const server = await startRecordingListener(t, { stack });
   const { connection, recorder } = await connectTo(t, server.address, {
     keepAlive: { intervalMs: 50, silenceMs: 1000 },
     stack,
@@ -330,7 +330,7 @@ test("Keep-alive: a peer that has paused reading is not timed out", async (t) =>
 
 test("Keep-alive: a peer that has paused reading is not timed out even when data is queued for it", async (t) => {
   const stack = steppedStack(10);
-  const server = await startHost(t, { stack });
+  const server = await startRecordingListener(t, { stack });
   const { connection, recorder } = await connectTo(t, server.address, {
     keepAlive: { intervalMs: 50, silenceMs: 1000 },
     stack,
@@ -347,7 +347,7 @@ test("Keep-alive: a peer that has paused reading is not timed out even when data
 
 test("Keep-alive: a stall of the local process does not time out the peer", async (t) => {
   const time = new ManualTime();
-  const server = await startHost(t);
+  const server = await startRecordingListener(t);
   const { connection, recorder } = await connectTo(t, server.address, {
     keepAlive: { intervalMs: 20, silenceMs: 100 },
     stack: time.stack,
@@ -363,7 +363,7 @@ test("Keep-alive: a stall of the local process does not time out the peer", asyn
 
 test("Keep-alive: after a link failure drops a Ping or Pong, both sides resume pinging once the link recovers", async (t) => {
   const keepAlive = { intervalMs: 10, silenceMs: 60_000 };
-  const server = await startHost(t, { keepAlive });
+  const server = await startRecordingListener(t, { keepAlive });
   const { connection } = await connectTo(t, server.address, { keepAlive });
   const ends = [connection, server.firstAccepted().connection];
   for (const lost of [
@@ -393,7 +393,7 @@ test("Connection: messages that arrive together with the handshake are delivered
 });
 
 test("Connection: onDrain is called once when a backed-up send queue has emptied", async (t) => {
-  const server = await startHost(t);
+  const server = await startRecordingListener(t);
   const socket = await rawSocket(t, server.listener.port);
   socket.pause();
   const accepted = server.nextAccepted();
@@ -414,7 +414,7 @@ test("Connection: onDrain is called once when a backed-up send queue has emptied
 });
 
 test("Connection: reading resumes after a send backlog clears, even while small messages are still being sent", async (t) => {
-  const server = await startHost(t);
+  const server = await startRecordingListener(t);
   const { connection } = await connectTo(t, server.address);
   const { connection: sending, recorder } = server.firstAccepted();
   for (let id = 0; id < 40; id += 1) sending.send(put(id, 100_000));
@@ -432,7 +432,7 @@ test("Connection: reading resumes after a send backlog clears, even while small 
 });
 
 test("Connection: keeps reading after it sends a large frame, even if the socket emits no 'drain' event", async (t) => {
-  const server = await startHost(t);
+  const server = await startRecordingListener(t);
   const { connection, recorder } = await connectTo(t, server.address);
   const { connection: answering, recorder: asked } = server.firstAccepted();
   const overhead = encodeFrame(put(1, 100_000)).length - 4 - 100_000;
@@ -452,7 +452,7 @@ test("Connection: keeps reading after it sends a large frame, even if the socket
 });
 
 test("Connection: a large zero-copy message arrives intact and in order", async (t) => {
-  const server = await startHost(t);
+  const server = await startRecordingListener(t);
   const { connection } = await connectTo(t, server.address);
   const value = new Uint8Array(new SharedArrayBuffer(3_000_000)).fill(5);
   connection.send(put(1));

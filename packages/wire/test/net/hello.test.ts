@@ -11,8 +11,8 @@ import { GENEROUS_TIMEOUT_MS, ManualTime, steppedStack } from "../../../testkit/
 import {
   connectTo,
   helloFrom,
-  startHost,
-  messagesUntilEnd,
+  startRecordingListener,
+  messagesUntilClose,
   rawServer,
   rawSocket,
   Recorder,
@@ -75,14 +75,16 @@ test("dial: fails with `protocol` if the server sends garbage instead of a hello
 
 // Rules: 37
 test("dial: fails with `protocol` if the server has the wrong node id, cluster id or version", async (t) => {
-  const server = await startHost(t, { accept: () => helloFrom("n1", { clusterId: "c1" }) });
+  const server = await startRecordingListener(t, {
+    accept: () => helloFrom("n1", { clusterId: "c1" }),
+  });
   const wrongNode = await failureOf(server.address, { hello: helloFrom("t", { to: "n2" }) });
   assert.equal(wrongNode.kind, "protocol");
   const wrongCluster = helloFrom("t", { clusterId: "c2" });
   assert.equal((await failureOf(server.address, { hello: wrongCluster })).kind, "protocol");
 
   const newer = helloFrom("n1", { protocolVersion: PROTOCOL_VERSION + 1 });
-  const other = await startHost(t, { accept: () => newer });
+  const other = await startRecordingListener(t, { accept: () => newer });
   assert.equal((await failureOf(other.address)).kind, "protocol");
 });
 
@@ -107,7 +109,7 @@ test("listen: when a handshake is refused, the connecting side receives the erro
     message: "this is cluster c1",
     remedy: "use its endpoints",
   };
-  const server = await startHost(t, { accept: () => refusal });
+  const server = await startRecordingListener(t, { accept: () => refusal });
 
   const error = await failureOf(server.address);
 
@@ -120,7 +122,7 @@ test("listen: when a handshake is refused, the connecting side receives the erro
 
 test("listen: a different protocol version is refused without calling accept", async (t) => {
   let asked = 0;
-  const server = await startHost(t, {
+  const server = await startRecordingListener(t, {
     accept: () => {
       asked += 1;
       return helloFrom("n1");
@@ -133,7 +135,7 @@ test("listen: a different protocol version is refused without calling accept", a
 });
 
 test("listen: a connection whose first frame is not a handshake is refused with a 'helloExpected' error", async (t) => {
-  const server = await startHost(t);
+  const server = await startRecordingListener(t);
   const firstFrames = [
     Buffer.from(encodeFrame({ type: "Status", requestId: 1 })),
     Buffer.from("GET / HTTP/1.1\r\nHost: n1\r\n\r\n"),
@@ -144,7 +146,7 @@ test("listen: a connection whose first frame is not a handshake is refused with 
   ];
   for (const frame of firstFrames) {
     const socket = await rawSocket(t, server.listener.port);
-    const answered = messagesUntilEnd(socket);
+    const answered = messagesUntilClose(socket);
     socket.write(frame);
     const [answer] = await answered;
     assert.equal(answer?.type === "HelloRefused" ? answer.code : answer, "helloExpected");
@@ -162,7 +164,7 @@ function closeOf(socket: Socket): Promise<void> {
 }
 
 test("listen: survives random bytes from many sockets", async (t) => {
-  const server = await startHost(t, {
+  const server = await startRecordingListener(t, {
     connectionsMax: 300,
     helloTimeoutMs: 200,
     stack: steppedStack(),
@@ -181,7 +183,7 @@ test("listen: survives random bytes from many sockets", async (t) => {
 
 test("listen: 1,000 sockets that send nothing use little memory and are closed at the handshake timeout", async (t) => {
   const time = new ManualTime();
-  const server = await startHost(t, {
+  const server = await startRecordingListener(t, {
     connectionsMax: 1100,
     helloTimeoutMs: 1500,
     stack: time.stack,
@@ -210,7 +212,7 @@ test("listen: 1,000 sockets that send nothing use little memory and are closed a
 });
 
 test("listen: at the connection limit, new connections get a 'tooManyConnections' error until another connection closes", async (t) => {
-  const server = await startHost(t, { connectionsMax: 2 });
+  const server = await startRecordingListener(t, { connectionsMax: 2 });
   const first = await connectTo(t, server.address);
   await connectTo(t, server.address);
 
@@ -238,7 +240,7 @@ test("dial: when TCP connects but the handshake times out, isAccepted() still re
 });
 
 test("listen: a port that is in use causes a ListenError", async (t) => {
-  const server = await startHost(t);
+  const server = await startRecordingListener(t);
   const again = listen({
     host: "127.0.0.1",
     port: server.listener.port,
@@ -255,7 +257,7 @@ test("listen: a port that is in use causes a ListenError", async (t) => {
 });
 
 test("listen: closing the listener closes all connections, even those that have sent nothing, and frees the port", async (t) => {
-  const server = await startHost(t);
+  const server = await startRecordingListener(t);
   const { recorder } = await connectTo(t, server.address);
   const silent = await rawSocket(t, server.listener.port);
   silent.resume();

@@ -23,7 +23,12 @@ import {
   setupOf,
   userMaterial,
 } from "./certificates.ts";
-import { connectTo, helloFrom, startHost, rawServer } from "../../../testkit/src/peers.ts";
+import {
+  connectTo,
+  helloFrom,
+  startRecordingListener,
+  rawServer,
+} from "../../../testkit/src/peers.ts";
 
 const DAY_MS = 86_400_000;
 const { validFromMs: NOW_MS } = KEY.signer;
@@ -246,7 +251,7 @@ test("TLS: a server that requires TLS refuses a plaintext client with an error c
 });
 
 test("TLS: when the server has no TLS, connecting fails unless the caller allows plaintext", async (t) => {
-  const server = await startHost(t);
+  const server = await startRecordingListener(t);
   const error = await failureOf(t, server.address, { security: setupOf(N2) });
   assert.equal(error.tlsFailure, "serverIsPlaintext");
   assert.equal(server.accepted.length, 0);
@@ -258,7 +263,7 @@ test("TLS: a dialer that falls back to plaintext gives up if the server's handsh
   const withKey = await secureHost(t, { allowsPlaintext: () => true });
   const { remoteHello } = (await connectTo(t, withKey.address)).connection;
   assert.deepEqual(remoteHello.capabilities, [TLS_CAPABILITY]);
-  const server = await startHost(t, { accept: () => remoteHello });
+  const server = await startRecordingListener(t, { accept: () => remoteHello });
   const error = await failureOf(t, server.address, {
     security: setupOf(N2, { allowsPlaintext: () => true }),
   });

@@ -4,7 +4,12 @@ import { test } from "node:test";
 
 import { ConnectionError, dial } from "@quorate/wire/net";
 import { GENEROUS_TIMEOUT_MS, steppedStack } from "../../../testkit/src/manual-time.ts";
-import { connectTo, helloFrom, startHost, Recorder } from "../../../testkit/src/peers.ts";
+import {
+  connectTo,
+  helloFrom,
+  startRecordingListener,
+  Recorder,
+} from "../../../testkit/src/peers.ts";
 
 const CIPHERS = { ciphers: "PSK", minVersion: "TLSv1.2", maxVersion: "TLSv1.2" } as const;
 
@@ -21,7 +26,7 @@ function sharedKey(psk: Buffer) {
 
 test("TLS: the protocol handshake and later messages are delivered over an encrypted connection", async (t) => {
   const key = sharedKey(randomBytes(32));
-  const server = await startHost(t, { tls: key.server });
+  const server = await startRecordingListener(t, { tls: key.server });
   const { connection } = await connectTo(t, server.address, { tls: key.client });
   connection.send({ type: "Status", requestId: 5 });
   assert.deepEqual(await server.firstAccepted().recorder.waitForMessages(1), [
@@ -30,7 +35,7 @@ test("TLS: the protocol handshake and later messages are delivered over an encry
 });
 
 test("TLS: a wrong pre-shared key or a plaintext dial fails cleanly on both sides", async (t) => {
-  const server = await startHost(t, {
+  const server = await startRecordingListener(t, {
     tls: sharedKey(randomBytes(32)).server,
     helloTimeoutMs: 300,
     stack: steppedStack(),

@@ -13,7 +13,7 @@ import {
 import { HandshakeQueue, type QueuedHandshake } from "../../src/net/tls/handshake-queue.ts";
 import { ManualTime, until } from "../../../testkit/src/manual-time.ts";
 import { failureOf, N2, NO_CERTIFICATE, peerHello, secureHost, setupOf } from "./certificates.ts";
-import { connectTo, type Host } from "../../../testkit/src/peers.ts";
+import { connectTo, type RecordingListener } from "../../../testkit/src/peers.ts";
 
 /** Only Linux has more than one loopback address by default. */
 const MANY_ADDRESSES = {
@@ -29,7 +29,7 @@ const isMemberHost = (ip: string): boolean => ip === "127.0.0.1";
 /** Opens sockets one after another, which send `bytes` and nothing more. */
 async function occupy(
   t: TestContext,
-  { listener }: Host,
+  { listener }: RecordingListener,
   count: number,
   { localAddress = "127.0.0.1", bytes }: { localAddress?: string; bytes?: Uint8Array } = {},
 ): Promise<Socket[]> {

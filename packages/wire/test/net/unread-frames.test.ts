@@ -82,7 +82,7 @@ test("Pacer: small frames in the backlog are copied, so they do not retain their
   for (const frame of frames) pacer.write(frame, 0, frame.length);
   for (const frame of frames) frame.fill(0xff);
 
-  pacer.setBypassed(true);
+  pacer.setPacingSuspended(true);
 
   assert.ok(Buffer.concat(sent).subarray(-expected.length).equals(expected));
 });

@@ -8,7 +8,7 @@ import { inspect } from "node:util";
 
 import { pemBlocks } from "../../src/net/tls/cluster-key.ts";
 import * as pki from "../../src/pki/index.ts";
-import { DAY_MS, issueTestCertificate, TODAY_MS } from "../../../testkit/src/outside-ca.ts";
+import { DAY_MS, issueTestCertificate, REAL_NOW_MS } from "../../../testkit/src/outside-ca.ts";
 
 const first = await pki.createClusterKey("prod");
 const rotated = await pki.rotateClusterKey(first);
@@ -81,7 +81,7 @@ test("cluster key: printing a parsed key does not show the private key", () => {
 });
 
 test("certificates: an issued node certificate has the requested identity, hosts and validity period", async () => {
-  const period = { validFromMs: TODAY_MS - 2 * DAY_MS, expiresAtMs: TODAY_MS - DAY_MS };
+  const period = { validFromMs: REAL_NOW_MS - 2 * DAY_MS, expiresAtMs: REAL_NOW_MS - DAY_MS };
   const hosts = ["db.example", "10.0.0.1", "fe80::1", "::ffff:10.0.0.1"];
   const node = await pki.issueNodeCertificate(rotated, { name: "n1", hosts, ...period });
   const certificate = new X509Certificate(node.cert);
@@ -101,9 +101,9 @@ test("certificates: an issued node certificate has the requested identity, hosts
 });
 
 test("certificates: an issued certificate does not outlive its CA", async () => {
-  const key = await pki.createClusterKey("prod", { expiresAtMs: TODAY_MS + DAY_MS });
+  const key = await pki.createClusterKey("prod", { expiresAtMs: REAL_NOW_MS + DAY_MS });
   const { record } = await pki.issueUserCertificate(key, { name: "shop" });
-  assert.equal(record.expiresAtMs, TODAY_MS + DAY_MS);
+  assert.equal(record.expiresAtMs, REAL_NOW_MS + DAY_MS);
 });
 
 test("certificates: a crafted name cannot inject a second identity into an issued certificate", async () => {

@@ -6,7 +6,7 @@ import tls from "node:tls";
 
 import * as pki from "../../src/pki/index.ts";
 import type { CertificateAndKey } from "../../../testkit/src/outside-ca.ts";
-import { DAY_MS, issueTestCertificate, TODAY_MS } from "../../../testkit/src/outside-ca.ts";
+import { DAY_MS, issueTestCertificate, REAL_NOW_MS } from "../../../testkit/src/outside-ca.ts";
 
 const old = await pki.createClusterKey("prod");
 const both = await pki.rotateClusterKey(old);
@@ -105,7 +105,7 @@ test("certificates: a certificate signed with a user's or a node's key is refuse
 test("certificates: verification fails if a server presents a user certificate, or if a certificate has expired", async () => {
   const user = await pki.issueUserCertificate(old, { name: "shop" });
   assert.equal(await refusal(old.ca, user, "server"), "INVALID_PURPOSE");
-  const expiresAtMs = TODAY_MS - DAY_MS;
+  const expiresAtMs = REAL_NOW_MS - DAY_MS;
   const expired = await pki.issueUserCertificate(old, { name: "shop", expiresAtMs });
   assert.equal(await refusal(old.ca, expired, "client"), "CERT_HAS_EXPIRED");
 });

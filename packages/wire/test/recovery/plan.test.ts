@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { SurvivorLog } from "../../src/index.ts";
 import { RecoveryError } from "../../src/recovery/recovery-error.ts";
 import type { Assessment } from "../../src/recovery/recovery-plan.ts";
-import { assess } from "../../src/recovery/recovery-plan.ts";
+import { assessRecovery } from "../../src/recovery/recovery-plan.ts";
 import type { ReachedNode } from "../../src/recovery/survey.ts";
 import { describeTransientFailure } from "../../src/recovery/survey.ts";
 import { ConnectionError } from "../../src/net/index.ts";
@@ -47,13 +47,13 @@ function node(
 }
 
 function planned(...nodes: ReachedNode[]): Assessment {
-  const outcome = assess({ nodes, failures: new Map() });
+  const outcome = assessRecovery({ nodes, failures: new Map() });
   if (outcome instanceof RecoveryError) throw outcome;
   return outcome;
 }
 
 function refusal(...nodes: ReachedNode[]): string {
-  const outcome = assess({ nodes, failures: new Map() });
+  const outcome = assessRecovery({ nodes, failures: new Map() });
   return outcome instanceof RecoveryError ? outcome.code : "none";
 }
 
@@ -126,7 +126,10 @@ test("recovery plan: the plan id changes when the surviving nodes, their logs or
 
 test("recovery plan: asks the operator to stop banned nodes first", () => {
   const copies = ["n2", "n3"].map((id) => ({ ...node(id, [1], 1), isExcluded: true as const }));
-  const outcome = assess({ nodes: [node("n1", [1, 1], 2), ...copies], failures: new Map() });
+  const outcome = assessRecovery({
+    nodes: [node("n1", [1, 1], 2), ...copies],
+    failures: new Map(),
+  });
   assert.ok(outcome instanceof RecoveryError);
   assert.deepEqual([outcome.code, outcome.message], ["mismatch", "stop n2, n3 first"]);
   assert.deepEqual(planned(...copies).plan.lost, ["n1", "n4", "n5"]);

@@ -7,13 +7,13 @@ import { FullBackups } from "./full-backups.ts";
 import { isIntact, lastForkNumber } from "./lineage-listing.ts";
 import { LogReader } from "./log-reader.ts";
 import { findResumption, type Resumption } from "./resumption.ts";
-import { deleteExpired, deleteExpiredParts } from "./retention.ts";
+import { deleteExpired, deleteExpiredFiles } from "./retention.ts";
 import { retry } from "./retry.ts";
 import { SegmentWriter } from "./segment-writer.ts";
 import { HEARTBEAT_MS, claimConflictError, WriterClaim, type WriterState } from "./writer-claim.ts";
 
 /** The longest time between two deletions of expired data from the archive. */
-const RETENTION_EVERY_MS = 600_000;
+const CLEANUP_INTERVAL_MAX_MS = 600_000;
 
 /**
  * One continuous history of a cluster's data. Restoring the cluster from a backup, or recovering it
@@ -55,14 +55,14 @@ export async function writeLineage(
   const signal = signals.stop;
   const isPermanentFailure = (error: Error): boolean => isTargetFailure(error, "denied");
   const retryOptions = { what: "open the archive", signal, isFatal: isPermanentFailure };
-  const reclaimSpace = (writerState: WriterState): Promise<void> =>
-    deleteExpiredParts(
+  const freeSpace = (writerState: WriterState): Promise<void> =>
+    deleteExpiredFiles(
       ports,
       { folder, writerState, verify: (fullBackup) => isIntact(ports, fullBackup, signal) },
       signal,
     );
   const claim = await retry(ports, retryOptions, () =>
-    WriterClaim.acquire(ports, folder, reclaimSpace, signal),
+    WriterClaim.acquire(ports, folder, freeSpace, signal),
   );
   try {
     // The claim is this archiver's lock on the archive, and expires unless it is renewed. Start
@@ -126,7 +126,7 @@ async function archiveClaimedLineage(
   const { clusterId, replaces } = firstReply;
   const identity = { clusterId, history: name, replaces };
   const dependencies = { folder, identity, claim, logReader, fullBackups, firstReply, head };
-  const runRetention = async (signal: AbortSignal): Promise<never> => {
+  const verifyThenKeepDeletingExpired = async (signal: AbortSignal): Promise<never> => {
     // Verifying thousands of segments takes minutes, so the verification runs in the background.
     // The archiver may report the archive as up to date before the verification ends.
     await retry(ports, { what: "verify the archive", signal, pauseMaxMs: 60_000 }, () =>
@@ -134,7 +134,7 @@ async function archiveClaimedLineage(
     );
     const verify = (backup: ArchivePart): Promise<boolean> => fullBackups.verify(backup, signal);
     for (;;) {
-      await clock.sleep(Math.min(RETENTION_EVERY_MS, retentionMs / 10), signal);
+      await clock.sleep(Math.min(CLEANUP_INTERVAL_MAX_MS, retentionMs / 10), signal);
       await retry(ports, { what: "apply the retention", signal, pauseMaxMs: 60_000 }, async () => {
         await claim.renewIfNeeded();
         await requireNewestFork(ports, claimedLineage);
@@ -144,7 +144,7 @@ async function archiveClaimedLineage(
         const retentionContext = { folder, verify, writerState: claim.writerState, clusterTimeMs };
         // Without a usable full backup, delete only this lineage's expired data, which makes room
         // for a new backup. Older lineages are kept until the new backup is stored.
-        if (newestBackup === null) await deleteExpiredParts(ports, retentionContext, signal);
+        if (newestBackup === null) await deleteExpiredFiles(ports, retentionContext, signal);
         else await deleteExpired(ports, { ...identity, ...retentionContext, newestBackup }, signal);
       });
     }
@@ -153,7 +153,7 @@ async function archiveClaimedLineage(
   const writer = new SegmentWriter(ports, { ...dependencies, lastArchivedIndex });
   const writerFailure = new AbortController();
   const tasks = [
-    runRetention,
+    verifyThenKeepDeletingExpired,
     (signal: AbortSignal) => fullBackups.monitorForLosses(signal),
     (signal: AbortSignal) => fullBackups.run(dependencies, signal),
   ];

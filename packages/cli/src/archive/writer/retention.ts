@@ -60,7 +60,7 @@ interface RetentionContext {
   readonly verify: (backup: ArchivePart) => Promise<boolean>;
 }
 
-export interface RetainedLineage extends RetentionContext {
+export interface CurrentLineage extends RetentionContext {
   readonly clusterId: string;
   /** The name of the lineage, which is also the name of its folder. */
   readonly history: string;
@@ -78,12 +78,12 @@ export interface RetainedLineage extends RetentionContext {
  */
 export async function deleteExpired(
   ports: ArchiverPorts,
-  current: RetainedLineage,
+  current: CurrentLineage,
   signal: AbortSignal,
 ): Promise<void> {
   const { clusterId, writerState } = current;
   if (lastExpiredMarkPosition(writerState, ports.retentionMs) === -1) return;
-  await deleteExpiredParts(ports, current, signal);
+  await deleteExpiredFiles(ports, current, signal);
   for await (const { name, isFolder } of ports.target.list(clusterId)) {
     if (isFolder && isPredecessor(name, current)) {
       await deleteLineageIfExpired(ports, `${clusterId}/${name}`, current, signal);
@@ -95,7 +95,7 @@ export async function deleteExpired(
  * Finds the last intact full backup that predates the retention period, and deletes the backups and
  * segments before it. Writes nothing, so it also works on a full disk.
  */
-export async function deleteExpiredParts(
+export async function deleteExpiredFiles(
   ports: ArchiverPorts,
   { folder, writerState, verify }: RetentionContext,
   signal: AbortSignal,
@@ -124,7 +124,7 @@ export async function deleteExpiredParts(
  * parts. `origin` is the id that a cluster gets when it is created, restored or recovered. `fork`
  * numbers successive lineages with the same origin.
  */
-function isPredecessor(name: string, { history: lineage, replaces }: RetainedLineage): boolean {
+function isPredecessor(name: string, { history: lineage, replaces }: CurrentLineage): boolean {
   const [other, own] = [parseLineageName(name), parseLineageName(lineage)];
   return replaces.includes(other.origin) || (other.origin === own.origin && other.fork < own.fork);
 }
@@ -137,7 +137,7 @@ function isPredecessor(name: string, { history: lineage, replaces }: RetainedLin
 async function deleteLineageIfExpired(
   ports: ArchiverPorts,
   folder: string,
-  successor: RetainedLineage,
+  successor: CurrentLineage,
   signal: AbortSignal,
 ): Promise<void> {
   const { target, log, retentionMs } = ports;

@@ -70,7 +70,7 @@ export class SegmentWriter {
   };
   #lastSegmentAtMs = -Infinity;
   #lastHeadWrite = { atMs: -Infinity, isRestorable: false };
-  #previousIndex: LogIndex;
+  #lastArchivedIndex: LogIndex;
   /** The log position at the end of the last batch that was written. */
   #writtenPosition: LineagePosition | null = null;
   /**
@@ -85,7 +85,7 @@ export class SegmentWriter {
     this.#context = context;
     const { timeMs = 0, isLeaderTime = false } = context.head ?? {};
     this.#caughtUpClusterTime = { timeMs, isLeaderTime };
-    this.#previousIndex = context.lastArchivedIndex;
+    this.#lastArchivedIndex = context.lastArchivedIndex;
   }
 
   /**
@@ -137,7 +137,7 @@ export class SegmentWriter {
     const { fullBackups, identity } = this.#context;
     const [first, last] = [batches[0], batches.at(-1)];
     assert(first !== undefined && last !== undefined, "there is no batch to write");
-    const header = { ...identity, ...last.position, previousIndex: this.#previousIndex };
+    const header = { ...identity, ...last.position, previousIndex: this.#lastArchivedIndex };
     const lastNonEmptyBatch = batches.findLast(({ entries }) => entries.length > 0);
     if (lastNonEmptyBatch !== undefined) {
       const { epochNumber: seenEpochNumber, epochId: seenEpochId } = last.applied;
@@ -189,7 +189,7 @@ export class SegmentWriter {
       ...identity,
       ...position,
       ...this.#caughtUpClusterTime,
-      previousIndex: this.#previousIndex,
+      previousIndex: this.#lastArchivedIndex,
     };
     await this.#putWithRetry(headName(folder), encodeSegment(head), batches.at(-1), signal);
     if (verifiedBaseBackup !== null && caughtUpBatch !== undefined) {
@@ -213,16 +213,16 @@ export class SegmentWriter {
       ...header,
       firstIndex,
     });
-    const groupStamps = batches
+    const groupTimestampRange = batches
       .map(({ stamps }) => stamps)
       .reduce(joinStamps, this.#currentGroup.timestampRange);
-    this.#currentGroup.timestampRange = groupStamps;
+    this.#currentGroup.timestampRange = groupTimestampRange;
     const bytes = encodeSegment(
-      groupStamps === null ? header : { ...header, groupStamps },
+      groupTimestampRange === null ? header : { ...header, groupStamps: groupTimestampRange },
       entries,
     );
     await this.#putWithRetry(name, bytes, batches.at(-1), signal);
-    this.#previousIndex = Math.max(this.#previousIndex, header.index);
+    this.#lastArchivedIndex = Math.max(this.#lastArchivedIndex, header.index);
     this.#context.fullBackups.recordSegment(header.index, bytes.length);
   }
 
@@ -238,7 +238,7 @@ export class SegmentWriter {
     });
   }
 
-  #recordProgress({ caughtUpAtMs, position }: Batch, baseIndex: LogIndex): void {
+  #recordProgress({ caughtUpAtMs, position }: Batch, lastFullBackupIndex: LogIndex): void {
     const { progress, retentionMs } = this.#ports;
     assert(caughtUpAtMs !== null, "the batch does not reach the end of the log");
     const elapsedMs = caughtUpAtMs - (this.#lastCaughtUpAtMs ?? caughtUpAtMs);
@@ -249,7 +249,7 @@ export class SegmentWriter {
     // `recordAge` lets a backup age only if the backup's log index is below `index`. In an idle
     // cluster the log stays at the last full backup's index, so that backup would never age. In
     // that case, pass the next index.
-    const index = baseIndex === position.index ? baseIndex + 1 : position.index;
+    const index = lastFullBackupIndex === position.index ? lastFullBackupIndex + 1 : position.index;
     recordAge(this.#context.claim.writerState, retentionMs, upToDateMs, index);
     this.#lastCaughtUpAtMs = caughtUpAtMs;
     progress.upToDateAtMs = caughtUpAtMs;

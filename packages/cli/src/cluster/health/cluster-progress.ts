@@ -12,12 +12,12 @@ export function hasCommittedInItsTerm(status: NodeStatus): boolean {
   // for such a user, because callers that wait for this condition would otherwise wait forever.
   if (isRedacted(status)) return true;
   const { currentTerm, commitIndex, lastLogIndex, logTail } = status;
-  const lastTermRun = logTail.at(-1);
+  const lastTermEntries = logTail.at(-1);
   // No entries follow the snapshot. A snapshot holds only committed entries, so it is enough to
   // check the term of its last entry.
-  if (lastTermRun === undefined) return lastLogIndex > 0 && status.lastLogTerm === currentTerm;
-  if (lastTermRun.term !== currentTerm) return false;
-  return commitIndex > lastLogIndex - lastTermRun.count;
+  if (lastTermEntries === undefined) return lastLogIndex > 0 && status.lastLogTerm === currentTerm;
+  if (lastTermEntries.term !== currentTerm) return false;
+  return commitIndex > lastLogIndex - lastTermEntries.count;
 }
 
 function isFollowing(node: NodeReport, leader: NodeReport): boolean {

@@ -123,7 +123,10 @@ function countVoters(
 }
 
 /** The nodes that reply, can vote and store entries, and are not lagging. */
-export function workingIds({ nodes, lagging }: Pick<ClusterReport, "nodes" | "lagging">): NodeId[] {
+export function workingNodeIds({
+  nodes,
+  lagging,
+}: Pick<ClusterReport, "nodes" | "lagging">): NodeId[] {
   return nodes
     .filter((node) => node.role !== null && !cannotParticipate(node) && !lagging.includes(node.id))
     .map(({ id }) => id);
@@ -179,7 +182,7 @@ export function reportCluster(
     ...(hasLostQuorum ? { isQuorumLost: true } : {}),
   }));
   const nodes = adjustedNodes.map((node) => withVolumeNote(node, members, leader !== null));
-  const working = workingIds({ nodes, lagging });
+  const working = workingNodeIds({ nodes, lagging });
   const brokenLinks = missingLinks(
     statuses.filter(({ nodeId }) => working.includes(nodeId) && voterSets.flat().includes(nodeId)),
   ).filter(({ from, to }) => !cutOffPeers(from, cuts).includes(to));
@@ -218,12 +221,14 @@ function laggingVoters(leader: NodeStatus | null): NodeId[] {
  * between two followers would otherwise go unnoticed until the next election.
  */
 function missingLinks(statuses: readonly NodeStatus[]): LinkCut[] {
-  const pastStartup = statuses.filter(
+  const fullyStartedNodes = statuses.filter(
     (status) => status.uptimeMs >= CONNECT_GRACE_MS && describeReplay(status) === null,
   );
-  return pastStartup.flatMap(({ nodeId: from, peers }) =>
+  return fullyStartedNodes.flatMap(({ nodeId: from, peers }) =>
     peers
-      .filter(({ id, connected }) => !connected && pastStartup.some(({ nodeId }) => nodeId === id))
+      .filter(
+        ({ id, connected }) => !connected && fullyStartedNodes.some(({ nodeId }) => nodeId === id),
+      )
       .map(({ id: to }) => ({ from, to })),
   );
 }

@@ -20,7 +20,7 @@ import {
 import type { ClusterReport, NodeReport } from "./report-types.ts";
 import { hasCommitQuorum, lacksOnlySnapshotSpace } from "./commit-quorum.ts";
 import { describeCuts, partitionSides } from "./link-cuts.ts";
-import { lateVolumeCauses, mountAdvice } from "./late-volumes.ts";
+import { findVolumeProblems, mountAdvice } from "./late-volumes.ts";
 import { withoutRemedy } from "./lost-quorum.ts";
 import {
   describeReplay,
@@ -94,7 +94,7 @@ const CONNECT_GRACE_MS = 3000;
 export function unhealthyReasons(report: UnassessedReport): string[] {
   const snapshotFailures = memberNodes(report).flatMap(snapshotFailure);
   return [
-    ...findFaults(report),
+    ...findRestartBlockers(report),
     ...snapshotFailures,
     ...storeQuotaWarning(report),
     ...diskSpaceAdvice(report),
@@ -105,7 +105,7 @@ export function unhealthyReasons(report: UnassessedReport): string[] {
  * The problems that make restarting a node unsafe. Warnings are left out, because they must not
  * block maintenance.
  */
-export function findFaults(report: UnassessedReport): string[] {
+export function findRestartBlockers(report: UnassessedReport): string[] {
   return collectFindings(report).flatMap(({ reasons = [] }) => reasons);
 }
 
@@ -141,11 +141,11 @@ function collectFindings(report: UnassessedReport): Finding[] {
     wrongCluster(report),
     ...runningFormerMembers(report),
     ...missingNodes(members, report),
-    ...lateVolumeCauses(report).map((cause) => ({ reasons: [cause.text], cause })),
+    ...findVolumeProblems(report).map((cause) => ({ reasons: [cause.text], cause })),
     ...perNode(findNodeProblem),
     ...stuckDisks(report),
     ...statusesIn(report).map(replayFinding),
-    { reasons: [...notFollowing(members, report), ...wrongAddresses(members, report)] },
+    { reasons: [...nodesNotFollowingLeader(members, report), ...wrongAddresses(members, report)] },
     ...brokenLinks(report),
     ...cutLinks(report),
     degradedLinks(members),
@@ -283,7 +283,7 @@ function replayFinding(status: NodeStatus): Finding {
   return { cause: { code: "replaying", text, remedy } };
 }
 
-const HEALTH_REPORTED_ELSEWHERE: ReadonlySet<NodeHealth> = new Set([
+const HEALTH_STATES_REPORTED_ELSEWHERE: ReadonlySet<NodeHealth> = new Set([
   "refused",
   "lost files",
   "stale leader",
@@ -301,12 +301,15 @@ function describeMissingLeader(followedLeaders: readonly NodeReport[]): string {
  * Reports nodes that reply but do not follow the leader. If an injected fault has cut their link to
  * the leader, `cutLinks` reports that fault separately.
  */
-function notFollowing(nodes: readonly NodeReport[], { leader }: UnassessedReport): string[] {
+function nodesNotFollowingLeader(
+  nodes: readonly NodeReport[],
+  { leader }: UnassessedReport,
+): string[] {
   const unreported = nodes.filter(
     (node) =>
       statusOf(node) !== null &&
       node.role !== "leader" &&
-      !HEALTH_REPORTED_ELSEWHERE.has(node.health),
+      !HEALTH_STATES_REPORTED_ELSEWHERE.has(node.health),
   );
   // A campaigning node counts as leaderless, even if its `leaderId` still names the old leader.
   const isLeaderless = ({ role, leaderId }: NodeReport): boolean =>
@@ -383,11 +386,11 @@ function cutLinks(report: UnassessedReport): Finding[] {
   if (cuts.length === 0) return [];
   const describeCutsAmong = (
     among: readonly { id: NodeId }[],
-    splitLabel: string,
-    unsplitLabel: string,
+    labelIfPartitioned: string,
+    labelIfNotPartitioned: string,
   ): string => {
     const ids = among.map(({ id }) => id);
-    return `${partitionSides(ids, cuts).length > 1 ? splitLabel : unsplitLabel}: ${describeCuts(ids, cuts)}`;
+    return `${partitionSides(ids, cuts).length > 1 ? labelIfPartitioned : labelIfNotPartitioned}: ${describeCuts(ids, cuts)}`;
   };
   const remedy = "quorate heal";
   const membersOrReplying = nodes.filter(
@@ -451,13 +454,13 @@ function injectedFaults(node: NodeReport): Finding[] {
  * advised only if a majority of all members agree on a different state.
  */
 function stateMismatches(nodes: readonly NodeReport[], report: UnassessedReport): string[] {
-  const reasons = findStateDivergences(nodes).map((sides) => {
-    const majority = sides.find((side) => side.length > nodes.length / 2);
+  const reasons = findStateDivergences(nodes).map((groupsByStateHash) => {
+    const majority = groupsByStateHash.find((side) => side.length > nodes.length / 2);
     if (majority === undefined) {
-      const names = sides.map(formatNodeNames).join(" versus ");
+      const names = groupsByStateHash.map(formatNodeNames).join(" versus ");
       return `the states differ (${names}), and no majority shows which is right`;
     }
-    const divergedNodes = sides.filter((side) => side !== majority).flat();
+    const divergedNodes = groupsByStateHash.filter((side) => side !== majority).flat();
     const mismatchText = `the state of ${formatNodeNames(divergedNodes)} differs from the majority's`;
     if (report.isQuorumLost || report.mixedClustersWarning !== undefined) return mismatchText;
     const hashVersionHint = divergedNodes.some(

@@ -53,17 +53,17 @@ export function describeProvisional(id: NodeId): string {
   return `provisional; if its old disk is lost for good: quorate member promote ${id}`;
 }
 
-type VolumeCause = { code: "lateVolume" | "needsConfirmation"; text: string; remedy: string };
+type VolumeProblem = { code: "lateVolume" | "needsConfirmation"; text: string; remedy: string };
 
 /**
  * Lists the nodes that stay out of the cluster until an operator acts, each with the cause and its
  * remedy.
  */
-export function lateVolumeCauses({
+export function findVolumeProblems({
   nodes,
   members,
-}: Pick<ClusterReport, "nodes" | "members">): VolumeCause[] {
-  return nodes.flatMap((node): VolumeCause[] => {
+}: Pick<ClusterReport, "nodes" | "members">): VolumeProblem[] {
+  return nodes.flatMap((node): VolumeProblem[] => {
     const { id, waiting, note: remedy } = node;
     const successor = successorOf(node, members);
     if (successor !== null) {

@@ -14,7 +14,7 @@ import { tolerableFailures } from "./safe-losses.ts";
  */
 function isRecoverable(node: NodeReport): boolean {
   const { health, role, localState } = node;
-  if (health === "refused") return !hasWrongData(node);
+  if (health === "refused") return !hasWrongDataDirectory(node);
   if (health === "lost data" || health === "replaced") return false;
   return role !== null || localState !== null || health === "starting";
 }
@@ -26,7 +26,7 @@ function isRecoverable(node: NodeReport): boolean {
  * - A peer answered `wrongIncarnation`: the peer has recorded a different data directory for this
  * member.
  */
-function hasWrongData(node: NodeReport): boolean {
+function hasWrongDataDirectory(node: NodeReport): boolean {
   const { exclusion = null, peers = [] } = statusOf(node) ?? {};
   return exclusion !== null || peers.some(({ refusalCode }) => refusalCode === "wrongIncarnation");
 }
@@ -54,7 +54,7 @@ export function withoutReplaceAdvice(node: NodeReport, hasMixedClusters: boolean
   if (node.health === "lost data") return { ...node, note: "its data is gone" };
   const mayAdviseReplace =
     node.health === "refused"
-      ? hasMixedClusters || hasWrongData(node)
+      ? hasMixedClusters || hasWrongDataDirectory(node)
       : node.waiting?.needsOperator === true;
   return mayAdviseReplace ? { ...node, note: withoutRemedy(node.note) } : node;
 }

@@ -1,7 +1,7 @@
 import { isChangeComplete, type LogIndex, type NodeStatus } from "@quorate/wire";
 
 import { hasCommittedInItsTerm } from "./cluster-progress.ts";
-import { findFaults } from "./findings.ts";
+import { findRestartBlockers } from "./findings.ts";
 import { leaderStatus, statusOf } from "./node-health.ts";
 import type { ClusterReport } from "./report-types.ts";
 
@@ -24,7 +24,7 @@ export class RestartCheck {
     const members = report.nodes
       .filter(({ memberRole }) => memberRole !== null)
       .flatMap((node) => statusOf(node) ?? []);
-    const faults = findFaults(report);
+    const faults = findRestartBlockers(report);
     if (leader === null) faults.push("there is no leader");
     else if (faults.length === 0) {
       faults.push(...pendingLeaderWork(leader), ...missingVoterLinks(members, leader));

@@ -18,20 +18,20 @@ type Divergence = readonly (readonly NodeReport[])[];
  */
 export function findStateDivergences(members: readonly NodeReport[]): Divergence[] {
   const comparableGroups = Map.groupBy(members, comparisonKey);
-  const isHashSkipped = members.some(
+  const isAnyApplicationHashMissing = members.some(
     (node) => typeof statusOf(node)?.skippedHashVersion === "number",
   );
   comparableGroups.delete(null);
   const divergencesByHash = [...comparableGroups.values()]
     .map((nodes) => [...Map.groupBy(nodes, hashOf).values()])
-    .filter((sides) => sides.length > 1);
+    .filter((groups) => groups.length > 1);
   const divergencesByAlarm = members.flatMap((leader) =>
     divergencesFromAlarms(
       leader,
       members.filter((node) => !skipsHashChecks(node, leader)),
     ),
   );
-  const isIdle = comparableGroups.size === 1 && !isHashSkipped;
+  const isIdle = comparableGroups.size === 1 && !isAnyApplicationHashMissing;
   return divergencesByAlarm.length === 0 || (isIdle && divergencesByHash.length > 0)
     ? divergencesByHash
     : divergencesByAlarm;
@@ -61,12 +61,13 @@ function divergencesFromAlarms(leader: NodeReport, members: readonly NodeReport[
   const disagreeing = members.filter((node) =>
     membersWithAlarm.some((other) => node === other || haveSameState(node, other)),
   );
-  const passesChecks = (node: NodeReport): boolean =>
+  const followsLeaderWithoutAlarm = (node: NodeReport): boolean =>
     ["ok", "lagging"].includes(node.health) &&
     node.leaderId === leader.id &&
     mismatchedLeaderId(node) === null;
   const agreeing = members.filter(
-    (node) => !disagreeing.includes(node) && (matchesLeaderState(node) || passesChecks(node)),
+    (node) =>
+      !disagreeing.includes(node) && (matchesLeaderState(node) || followsLeaderWithoutAlarm(node)),
   );
   return [[agreeing, disagreeing]];
 }

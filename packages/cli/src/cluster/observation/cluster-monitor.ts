@@ -30,7 +30,7 @@ export class ClusterMonitor {
   readonly #target: Target;
   readonly #client: QuorateClient;
   readonly #subscriber: ClusterSubscriber;
-  readonly #answers: Map<string, NodeAnswer> = new Map();
+  readonly #latestAnswerByAddress: Map<string, NodeAnswer> = new Map();
   readonly #pollTimers: Map<string, NodeJS.Timeout> = new Map();
   readonly #listeners: Set<() => void> = new Set();
   /**
@@ -79,7 +79,7 @@ export class ClusterMonitor {
    * relayed by another node.
    */
   repliesDirectly(address: string): boolean {
-    const answer = this.#answers.get(address);
+    const answer = this.#latestAnswerByAddress.get(address);
     return answer?.kind === "answered" && answer.via === undefined;
   }
 
@@ -92,12 +92,14 @@ export class ClusterMonitor {
       ({ localProcess }) => localProcess !== null && localProcess.state !== "running",
     );
     return this.#subscriber.addresses.every(
-      (address) => this.#answers.has(address) || stopped.some((node) => node.address === address),
+      (address) =>
+        this.#latestAnswerByAddress.has(address) ||
+        stopped.some((node) => node.address === address),
     );
   }
 
   #observe(node: KnownNode): NodeObservation {
-    const answer = this.#answers.get(node.address) ?? { kind: "silent" };
+    const answer = this.#latestAnswerByAddress.get(node.address) ?? { kind: "silent" };
     return observeNode(node, answer, answer.kind === "answered" ? null : localStartProgress(node));
   }
 
@@ -165,7 +167,7 @@ export class ClusterMonitor {
   }
 
   #onUpdate(address: string, update: NodeUpdate): void {
-    const previousAnswer = this.#answers.get(address);
+    const previousAnswer = this.#latestAnswerByAddress.get(address);
     if (update.kind === "state") {
       this.#record(address, { ...update, kind: "answered" });
     } else if (update.kind === "delta" && previousAnswer?.kind === "answered") {
@@ -177,7 +179,7 @@ export class ClusterMonitor {
   }
 
   #record(address: string, answer: NodeAnswer): void {
-    this.#answers.set(address, answer);
+    this.#latestAnswerByAddress.set(address, answer);
     // The subscriber may not know every member in a status that was polled, or relayed by another
     // node. Subscribe to those members too.
     const members = answer.kind === "answered" ? answer.status.members : [];

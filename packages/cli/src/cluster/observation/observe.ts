@@ -125,7 +125,7 @@ export async function observeCluster(
   const mayRetry = (): boolean => !hasReply && performance.now() < deadlineMs;
   const known = knownNodes(target);
   let directObservations = await observeNodes(known, async (address) => {
-    await resolveWithin(address, timeoutMs);
+    await resolveHostWithTimeout(address, timeoutMs);
     const isUserEndpoint = target.cluster === null && target.endpoints.includes(address);
     if (!isUserEndpoint) return client.status(address);
     const status = await findMatchingStatus(client, address, knowsLeader, mayRetry);
@@ -134,7 +134,7 @@ export async function observeCluster(
   });
   for (const limitMs of RETRY_TIMEOUTS_MS) {
     const leftMs = Math.floor(deadlineMs - performance.now());
-    if (leftMs < STATUS_TIMEOUT_MS || !mayAllBeSlow(directObservations)) break;
+    if (leftMs < STATUS_TIMEOUT_MS || !mayLongerTimeoutHelp(directObservations)) break;
     const options = { timeoutMs: Math.min(limitMs, leftMs) };
     directObservations = await observeNodes(known, (address) => client.status(address, options));
   }
@@ -149,7 +149,7 @@ export async function observeCluster(
 }
 
 /** Whether a longer timeout may help: no running node has replied, and at least one timed out. */
-function mayAllBeSlow(nodes: readonly NodeObservation[]): boolean {
+function mayLongerTimeoutHelp(nodes: readonly NodeObservation[]): boolean {
   const running = nodes.filter(
     ({ localState }) => localState !== "paused" && localState !== "down",
   );
@@ -212,7 +212,7 @@ async function repliesDirectly(
 }
 
 /** Resolves the host first, so that a slow name server does not use up the short status timeout. */
-async function resolveWithin(address: string, timeoutMs: number): Promise<void> {
+async function resolveHostWithTimeout(address: string, timeoutMs: number): Promise<void> {
   const host = parseAddress(address)?.host;
   const found = host === undefined ? [] : await resolveHost(host, systemStack, timeoutMs);
   if (found instanceof Error) throw new ConnectionError("unresolved", address, found);

@@ -30,7 +30,7 @@ const REDACTED_STATUS_NOTE =
  * The security report for the cluster's nodes, plus expiry warnings for the credentials that this
  * CLI command uses.
  */
-export function currentSecurity(report: ClusterReport): SecurityReport | null {
+export function currentSecurityReport(report: ClusterReport): SecurityReport | null {
   const nowMs = Date.now();
   const security = reportSecurity(report, nowMs);
   if (security === null) return null;

@@ -36,10 +36,10 @@ function heldFormat(statuses: readonly NodeStatus[]): number | null {
   // applied `finish-upgrade` yet, or even received it.
   const format = Math.max(0, ...statuses.map((status) => status.format ?? 0));
   const atHighestFormat = statuses.filter((status) => status.format === format);
-  const isHolding = (status: NodeStatus): boolean => status.isUpgradeHeld === true;
+  const reportsHeldFormat = (status: NodeStatus): boolean => status.isUpgradeHeld === true;
   const isHeld = atHighestFormat.some(isFinishingUpgrade)
-    ? atHighestFormat.every(isHolding)
-    : atHighestFormat.some(isHolding);
+    ? atHighestFormat.every(reportsHeldFormat)
+    : atHighestFormat.some(reportsHeldFormat);
   return isHeld ? format : null;
 }
 

@@ -28,7 +28,7 @@ Examples:
 Write does not include read. A request needs permission on its whole range.
 `;
 
-function typeArgument(text: string): PermissionType {
+function parsePermissionType(text: string): PermissionType {
   const type = text.toLowerCase();
   if (type === "read" || type === "write" || type === "readwrite") return type;
   throw new CommandError("usage", `"${text}" is not read, write or readwrite`, {
@@ -36,7 +36,7 @@ function typeArgument(text: string): PermissionType {
   });
 }
 
-async function getRole(context: CommandContext, name: string): Promise<void> {
+async function printRole(context: CommandContext, name: string): Promise<void> {
   const info = await readAccess(context);
   const builtIn = BUILT_IN_ROLES.find((one) => one === name);
   const permissions = builtIn === undefined ? findRole(info, name).permissions : [];
@@ -99,14 +99,14 @@ export function addRoleCommand({ program, runAction }: CommandLine): void {
     .summary("list the roles")
     .action(() => runAction(listRoles));
   addRoleSubcommand("get", "show a role's permissions and users").action((role: string) =>
-    runAction((context) => getRole(context, role)),
+    runAction((context) => printRole(context, role)),
   );
   const grantCommand = addRoleSubcommand(
     "grant-permission",
     "let a role read or write a key, a prefix or a range",
   );
   addRangeArguments(
-    grantCommand.argument("<type>", "read, write or readwrite", typeArgument),
+    grantCommand.argument("<type>", "read, write or readwrite", parsePermissionType),
   ).action((role: string, type: PermissionType, key: string, end: string | undefined) =>
     runAction((context) => {
       const { keys } = parseKeySelection(key, end, grantCommand.opts<RangeFlags>());

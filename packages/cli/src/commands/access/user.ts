@@ -162,7 +162,10 @@ function addCreationCommands(user: Command, { runAction }: CommandLine): void {
       "how long the certificate is valid (default 1826)",
       wholeNumberArgument("--days", 1, 7305),
     );
-  const collect = (value: string, before: readonly string[] = []): string[] => [...before, value];
+  const collect = (value: string, previousValues: readonly string[] = []): string[] => [
+    ...previousValues,
+    value,
+  ];
   const add = user.command("add").summary("add a user").argument("<user>", "the user's name");
   const types: readonly PermissionType[] = ["read", "write", "readwrite"];
   for (const type of types) {
@@ -173,7 +176,7 @@ function addCreationCommands(user: Command, { runAction }: CommandLine): void {
     .option("--role <role>", "grant this role; repeatable", collect)
     .option("--out <file>", outHelp);
   addPasswordFlags(addDaysOption(add), "do not ask for a password; implied by --out").action(
-    (name: string, flags: AddFlags) => runAction((context) => addUser(context, name, flags)),
+    (name: string, flags: AddUserFlags) => runAction((context) => addUser(context, name, flags)),
   );
   const renew = user
     .command("credentials")
@@ -240,7 +243,7 @@ interface CredentialsFlags {
   readonly days?: number;
 }
 
-interface AddFlags
+interface AddUserFlags
   extends
     PasswordFlags,
     Partial<CredentialsFlags>,
@@ -250,7 +253,7 @@ interface AddFlags
  * The permission type for each prefix. `--read a/ --write a/` is merged into `readwrite`, because a
  * role keeps only the last grant for a prefix.
  */
-function permissionsByPrefix(flags: AddFlags): Map<string, PermissionType> {
+function permissionsByPrefix(flags: AddUserFlags): Map<string, PermissionType> {
   const types = new Map<string, PermissionType>();
   for (const type of ["read", "write", "readwrite"] as const) {
     for (const prefix of flags[type] ?? []) {
@@ -347,8 +350,12 @@ async function commitUserUpdate(context: CommandContext, update: UserUpdate): Pr
 }
 
 /** Adds a user, its permissions and its certificate in one step, so a failure leaves nothing behind. */
-async function addUser(context: CommandContext, argument: string, flags: AddFlags): Promise<void> {
-  const [name = "", ...passwordParts] = argument.split(":");
+async function addUser(
+  context: CommandContext,
+  nameAndPassword: string,
+  flags: AddUserFlags,
+): Promise<void> {
+  const [name = "", ...passwordParts] = nameAndPassword.split(":");
   const user = parseUserName(name);
   const { out } = flags;
   if (out === undefined && flags.days !== undefined) {
@@ -442,7 +449,9 @@ async function obtainNewPassword(
   { inline, isOptional }: { readonly inline?: string; readonly isOptional: boolean },
 ): Promise<string | null> {
   const isPiped = flags.passwordStdin || flags.interactive === "false";
-  const commandLinePasswords = [inline, flags.newUserPassword].filter((one) => one !== undefined);
+  const commandLinePasswords = [inline, flags.newUserPassword].filter(
+    (candidate) => candidate !== undefined,
+  );
   if (commandLinePasswords.length + Number(isPiped) + Number(!flags.password) > 1) {
     throw new CommandError("usage", "give the password in one way only, or --no-password");
   }

@@ -42,7 +42,7 @@ export async function printArchiveStatus(context: CommandContext, location: stri
   printer.printJsonDocument("ArchiveStatus", {
     archive: location,
     intact: damage.length === 0,
-    histories: lineages.map((lineage) => lineageFields(location, lineage)),
+    histories: lineages.map((lineage) => lineageToJson(location, lineage)),
   });
   if (damage.length === 0) return;
   const why = damage.slice(0, 2).map((problem) => problemText(location, problem));
@@ -68,11 +68,14 @@ export async function printArchiveStatus(context: CommandContext, location: stri
   });
 }
 
-function lineageFields(location: string, lineage: CheckedLineage): JsonValue {
+function lineageToJson(location: string, lineage: CheckedLineage): JsonValue {
   return {
     path: pathInArchive(location, lineage.folder),
     replaced: lineage.isReplaced,
-    spans: lineage.spans.map(({ from, to }) => ({ from: pointFields(from), to: pointFields(to) })),
+    spans: lineage.spans.map(({ from, to }) => ({
+      from: restorePointToJson(from),
+      to: restorePointToJson(to),
+    })),
     problems: lineage.problems.map(({ name, what, isGap = false }) => ({
       path: pathInArchive(location, name),
       kind: isGap ? "gap" : "damaged",
@@ -81,6 +84,6 @@ function lineageFields(location: string, lineage: CheckedLineage): JsonValue {
   };
 }
 
-function pointFields({ revision, timeMs }: ArchivePoint): JsonValue {
+function restorePointToJson({ revision, timeMs }: ArchivePoint): JsonValue {
   return { revision: jsonCount(revision), time: timeText(timeMs) };
 }

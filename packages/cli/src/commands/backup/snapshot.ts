@@ -155,10 +155,14 @@ async function saveSnapshot(
 ): Promise<void> {
   const { printer } = context;
   if (file === "-" && (printer.isTerminal || printer.format === "json")) {
-    const stdoutUse = printer.isTerminal ? "a terminal" : "the JSON result";
-    throw new CommandError("usage", `a backup is binary, and standard output is ${stdoutUse}`, {
-      try: ["quorate snapshot save backup.snap"],
-    });
+    const stdoutDescription = printer.isTerminal ? "a terminal" : "the JSON result";
+    throw new CommandError(
+      "usage",
+      `a backup is binary, and standard output is ${stdoutDescription}`,
+      {
+        try: ["quorate snapshot save backup.snap"],
+      },
+    );
   }
   if (file === "") throw new CommandError("usage", "the file name is empty");
   const startedAtMs = performance.now();
@@ -329,7 +333,7 @@ function timeText(timeMs: number): string {
   return Number.isNaN(time.getTime()) ? String(timeMs) : time.toISOString();
 }
 
-const NEXT_STEPS: Readonly<Record<BackupError["code"], readonly string[]>> = {
+const SUGGESTIONS_BY_ERROR_CODE: Readonly<Record<BackupError["code"], readonly string[]>> = {
   foreign: ["quorate help import   (for an export, or a running etcd)"],
   unsupportedVersion: ["upgrade Quorate"],
   incomplete: ["copy the file again, or use an earlier backup"],
@@ -340,7 +344,7 @@ const NEXT_STEPS: Readonly<Record<BackupError["code"], readonly string[]>> = {
 /** Explains why `file` is not a usable backup. */
 function unusableBackupError(file: string, error: BackupError): CommandError {
   return new CommandError("checkFailed", `${file} cannot be used: ${error.message}`, {
-    try: NEXT_STEPS[error.code],
+    try: SUGGESTIONS_BY_ERROR_CODE[error.code],
     cause: error,
   });
 }

@@ -95,7 +95,7 @@ async function init(context: CommandContext, settings: InitSettings): Promise<vo
       : "was already initialized, and nothing was changed";
     printResult(context, result, outcomeText);
   } catch (error) {
-    throw initFailure(error, "quorate init");
+    throw toCommandError(error, "quorate init");
   }
 }
 
@@ -117,7 +117,7 @@ async function restore(
       "Writes since that restore are still there. To undo them, stop every node, move the files out of its data directory, start it, and restore again.",
     );
   } catch (error) {
-    throw initFailure(
+    throw toCommandError(
       toUnreadableBackupError(path, error),
       `quorate init --from ${quoteForShell(path)}${backup.pointInTimeFlag}`,
     );
@@ -183,7 +183,7 @@ function failureAdvice(retryCommand: string): AdviceByErrorCode {
  * Converts an `InitError` to the error to show. `retryCommand` is the command line to suggest for a
  * retry. Returns other errors unchanged.
  */
-function initFailure(error: unknown, retryCommand: string): unknown {
+function toCommandError(error: unknown, retryCommand: string): unknown {
   if (!(error instanceof InitError)) return error;
   const [reason, ...remedies] = failureAdvice(retryCommand)[error.code];
   return new CommandError(reason, error.message, { why: error.why, try: remedies, cause: error });

@@ -16,7 +16,7 @@ import { layoutWarnings } from "../../deploy/host-list.ts";
 import { packThisPackage, TARBALL } from "../../deploy/image.ts";
 import { KUBERNETES_FILE } from "../../deploy/kubernetes.ts";
 import {
-  addsEtcd,
+  enablesEtcdApi,
   type Platform,
   detectPlatform,
   type PlatformName,
@@ -122,7 +122,7 @@ function formatNodeList(nodes: readonly PlannedNode[]): string {
  */
 function checkFolder(folder: DeploymentFolder, platform: Platform, isUpdate: boolean): void {
   if (folder.settings === null) return;
-  if (!isUpdate && addsEtcd(platform.deployment, folder)) {
+  if (!isUpdate && enablesEtcdApi(platform.deployment, folder)) {
     throw new CommandError("localConflict", `${folder.path} was written without etcd's API`, {
       try: ["--update, to turn it on and keep the key"],
     });
@@ -337,7 +337,8 @@ async function writeDeployment(
   // This decision ignores which files were rewritten: a second run of the same update rewrites no
   // file, but must still print the restarts.
   const mustRestart =
-    formatNodeList(folder.nodes) === formatNodeList(nodes) || addsEtcd(platform.deployment, folder);
+    formatNodeList(folder.nodes) === formatNodeList(nodes) ||
+    enablesEtcdApi(platform.deployment, folder);
   const next = nextSteps(platform, options.update ? folder.nodes : [], mustRestart);
   const { etcdEndpoints } = platform;
   printer.line(`Cluster "${clusterId}" in ${folder.path}/: ${formatNodeList(nodes)}`);

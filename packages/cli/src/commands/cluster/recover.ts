@@ -162,13 +162,13 @@ async function plan({ printer }: CommandContext, target: RecoveryTarget): Promis
 }
 
 async function cancel({ printer }: CommandContext, target: RecoveryTarget): Promise<void> {
-  const unsealed = await cancelRecovery(target);
+  const resumedNodeIds = await cancelRecovery(target);
   printer.line(
-    unsealed.length === 0
+    resumedNodeIds.length === 0
       ? "No reachable node is sealed, so nothing was changed."
-      : `${printer.paint("good", "✓")} The recovery is cancelled. Back in the old lineage: ${unsealed.join(", ")}.`,
+      : `${printer.paint("good", "✓")} The recovery is cancelled. Back in the old lineage: ${resumedNodeIds.join(", ")}.`,
   );
-  printer.printJsonDocument("RecoveryCancelled", { unsealed });
+  printer.printJsonDocument("RecoveryCancelled", { unsealed: resumedNodeIds });
 }
 
 async function recover(context: CommandContext, flags: RecoverFlags): Promise<void> {

@@ -20,7 +20,7 @@ import type { Painter } from "../../output/colors.ts";
 import {
   securityFields,
   securityLines,
-  currentSecurity,
+  currentSecurityReport,
 } from "../../cluster/reports/security-lines.ts";
 import { historyFields, historyLines } from "../../cluster/reports/history-line.ts";
 import { healthLine, reportFields, statusTable } from "../../cluster/reports/status-table.ts";
@@ -63,24 +63,24 @@ async function waitFor(
 ): Promise<void> {
   const { options } = context;
   await using monitor = new ClusterMonitor(target);
-  const restartCheck = new RestartCheck();
+  const restartSafetyCheck = new RestartCheck();
   const blockers = (report: ClusterReport): string[] => {
     if (wait === "leader") {
       return report.leader !== null && report.failureTolerance >= 0
         ? []
         : [describeHealth(report).text];
     }
-    const restartBlockers = restartCheck.blockers(report);
+    const restartBlockers = restartSafetyCheck.blockers(report);
     const isServing = report.health === "healthy" || report.health === "degraded";
     return [
       ...(isServing ? restartBlockers : [describeHealth(report).text]),
       ...describePendingHosts(target, report, (address) => monitor.repliesDirectly(address)),
     ];
   };
-  const isMet = (report: ClusterReport): boolean => blockers(report).length === 0;
+  const isConditionMet = (report: ClusterReport): boolean => blockers(report).length === 0;
   // Give up early only if all nodes deny access: one misconfigured node must not end the wait.
   const shouldStopWaiting = (currentReport: ClusterReport): boolean =>
-    isMet(currentReport) || currentReport.nodes.every(hasDeniedAccess);
+    isConditionMet(currentReport) || currentReport.nodes.every(hasDeniedAccess);
   const waitUpTo = (waitMs: number): Promise<ClusterReport | null> =>
     monitor.until(
       (currentReport) => (shouldStopWaiting(currentReport) ? currentReport : null),
@@ -95,7 +95,7 @@ async function waitFor(
     (await waitUpTo(initialTimeoutMs)) ?? (await waitUpTo(options.timeoutMs - initialTimeoutMs));
   const { timeoutMs } = options;
   const report = finalReport ?? monitor.report();
-  if (isMet(report)) return;
+  if (isConditionMet(report)) return;
   throwIfDenied(target, report);
   printReport(context, target, report);
   throw new CommandError(
@@ -125,12 +125,12 @@ function printReport(
   context: CommandContext,
   target: Target,
   report: ClusterReport,
-  showsLossPlan = false,
+  showsEffectOfNodeLoss = false,
 ): void {
   const { printer } = context;
   const etcdEndpoints = etcdUrlsOf(target, report);
   printer.table(statusTable(report, printer));
-  const security = currentSecurity(report);
+  const security = currentSecurityReport(report);
   const summaryLines = (paint: Painter): string[] => [
     healthLine(report, paint, printer.hints),
     ...describeNonMemberHosts(target, report).map((text) => `${paint("warning", "!")} ${text}`),
@@ -145,7 +145,9 @@ function printReport(
     for (const line of summaryLines(printer.paintError)) printer.note(line);
   }
   const plan =
-    showsLossPlan && report.members.length > 0 ? { plan: printLossPlan(printer, report) } : {};
+    showsEffectOfNodeLoss && report.members.length > 0
+      ? { plan: printLossPlan(printer, report) }
+      : {};
   printer.printJsonDocument("ClusterStatus", {
     ...reportFields(report),
     ...upgradeFields(report),

@@ -38,7 +38,7 @@ export function faultDurationOption(faultName: string): Option {
     .argParser(parse);
 }
 
-function endsProcess(fault: AimedFault): boolean {
+function crashesNode(fault: AimedFault): boolean {
   return (
     (fault.kind === "gate" && fault.action === "crash") ||
     (fault.kind === "disk" && fault.trouble === "failing")
@@ -89,7 +89,7 @@ export async function injectFaults(
   }
   const { printer } = observed.context;
   for (const { id, fault } of injections) printer.line(`${id} ${describeFault(fault)}.`);
-  const crashingNodeIds = injections.filter(({ fault }) => endsProcess(fault)).map(({ id }) => id);
+  const crashingNodeIds = injections.filter(({ fault }) => crashesNode(fault)).map(({ id }) => id);
   const restartHint =
     crashingNodeIds.length === 0
       ? ""

@@ -22,7 +22,7 @@ import {
   reachableMembers,
   throwIfAllDenied,
   resolveMembers,
-  sendCuts,
+  sendLinkCuts,
 } from "../../target/observed-cluster.ts";
 
 const PARTITION_EXAMPLES = `
@@ -56,7 +56,7 @@ function parseSides(args: readonly string[], observed: ObservedCluster): NodeId[
   const namedIds = resolveMembers(groups.flat(), observed);
   const remainingIds = [...namedIds];
   const sides = groups.map(({ length }) => remainingIds.splice(0, length));
-  const duplicate = namedIds.find((id, at) => namedIds.indexOf(id) !== at);
+  const duplicate = namedIds.find((id, index) => namedIds.indexOf(id) !== index);
   if (duplicate !== undefined) {
     throw new CommandError("usage", `${duplicate} cannot be on two sides`, {
       try: ["quorate partition n1,n2 n3"],
@@ -66,7 +66,7 @@ function parseSides(args: readonly string[], observed: ObservedCluster): NodeId[
   return [...sides, rest].filter((side) => side.length > 0);
 }
 
-function cutsFor(sides: readonly NodeId[][], oneWay: boolean): LinkCut[] {
+function linksToCut(sides: readonly NodeId[][], oneWay: boolean): LinkCut[] {
   const [firstSide, ...otherSides] = sides;
   if (firstSide === undefined || otherSides.length === 0) {
     const isSingleNodeCluster = firstSide?.length === 1;
@@ -88,7 +88,7 @@ async function cutLinks(
   cuts: readonly LinkCut[],
   ttlMs: number,
 ): Promise<CutOutcome[]> {
-  const outcomes = await sendCuts(observed, reachableMembers(observed), cuts, ttlMs);
+  const outcomes = await sendLinkCuts(observed, reachableMembers(observed), cuts, ttlMs);
   throwIfAllDenied(observed, outcomes);
   const refused = outcomes.find(({ error }) => error !== null && isRefusal(error.code));
   const uncut = uncutLinks(cuts, outcomes);
@@ -119,7 +119,7 @@ async function cutLinks(
  * Returns a description of the result, for the error message.
  */
 async function rollBackCuts(observed: ObservedCluster): Promise<string> {
-  const outcomes = await sendCuts(observed, reachableMembers(observed), [], 0);
+  const outcomes = await sendLinkCuts(observed, reachableMembers(observed), [], 0);
   const failedRollbacks = outcomes.filter(({ error }) => error !== null && !isRefusal(error.code));
   if (failedRollbacks.length > 0) {
     return `${failedRollbacks.map(({ id }) => id).join(", ")} may still be cut off: quorate heal`;
@@ -166,7 +166,7 @@ async function partition(
   }
   const observed = await observeTargetWithFaults(context);
   const sides = parseSides(groups, observed);
-  const cuts = cutsFor(sides, options.oneWay);
+  const cuts = linksToCut(sides, options.oneWay);
   checkFaultsAllowed(observed);
   const outcomes = await cutLinks(observed, cuts, options.for);
   const ids = observed.nodes.map(({ id }) => id);
@@ -174,9 +174,9 @@ async function partition(
   const undoHint = printer.paint("dim", printer.hints.rewrite("Undo: quorate heal"));
   const expiryText = `It heals automatically after ${formatDuration(options.for)}.`;
   printer.line(`Partition set: ${describeCuts(ids, cuts)}. ${expiryText}   ${undoHint}`);
-  const silent = ids.filter((id) => !hasAccepted(outcomes, id));
-  if (silent.length > 0) {
-    const names = silent.join(", ");
+  const unresponsiveIds = ids.filter((id) => !hasAccepted(outcomes, id));
+  if (unresponsiveIds.length > 0) {
+    const names = unresponsiveIds.join(", ");
     printer.line(`! ${names} did not reply: the links are cut at their other ends`);
   }
   printer.printJsonDocument("PartitionResult", {
@@ -184,7 +184,7 @@ async function partition(
     oneWay: options.oneWay,
     forMs: options.for,
     cuts: cutsToJson(cuts),
-    silent,
+    silent: unresponsiveIds,
   });
 }
 

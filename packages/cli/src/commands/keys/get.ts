@@ -102,18 +102,18 @@ function get(
   [keyText, endText]: readonly [string, string | undefined],
   flags: GetFlags,
 ): Promise<void> {
-  const keySpec = parseKeySelection(keyText, endText, flags);
+  const keySelection = parseKeySelection(keyText, endText, flags);
   const selection = parseSelectFlags(flags);
   const { maxStaleness, valueOnly, printValueOnly, keysOnly, countOnly } = flags;
   const freshness: Freshness =
     maxStaleness === undefined
       ? { consistency: flags.consistency }
       : { consistency: "stale", maxStalenessMs: Math.round(maxStaleness) };
-  if (keySpec.kind === "key" && !keysOnly && !countOnly) {
-    return getKey(context, keySpec.keys, { selection, freshness, valueOnly });
+  if (keySelection.kind === "key" && !keysOnly && !countOnly) {
+    return getKey(context, keySelection.keys, { selection, freshness, valueOnly });
   }
   const settings = { selection, freshness, valueOnly: valueOnly || printValueOnly };
-  return getRange(context, keySpec.keys, settings);
+  return getRange(context, keySelection.keys, settings);
 }
 
 interface ReadSettings {

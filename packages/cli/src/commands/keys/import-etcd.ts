@@ -10,14 +10,14 @@ import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError, withNextStep } from "../../shell/errors.ts";
 import {
-  type AccessPlan,
+  type AccessImportPlan,
   planAccessImport,
   readEtcdAccess,
 } from "../../transfer/etcd/access-plan.ts";
 import { EtcdPages } from "../../transfer/etcd/etcd-pages.ts";
 import {
   EtcdSource,
-  explainRefusal,
+  etcdErrorToCommandError,
   type SourceSettings,
 } from "../../transfer/etcd/etcd-source.ts";
 import { LeaseCopier } from "../../transfer/etcd/lease-copier.ts";
@@ -39,7 +39,7 @@ export interface ImportFlags extends InputFlags, SourceFlags {
   readonly users: boolean;
 }
 
-const EMPTY_ACCESS_PLAN: AccessPlan = { roles: [], users: [], notes: [] };
+const EMPTY_ACCESS_PLAN: AccessImportPlan = { roles: [], users: [], notes: [] };
 const SHOWN_KEY_BYTES = 80;
 
 /**
@@ -70,9 +70,9 @@ class EtcdImport {
     try {
       result = await sendRequest(this.#context, { isWrite }, (client) => this.#copy(client));
     } catch (error) {
-      if (this.#keysRead === 0 || !isWrite) throw explainRefusal(error);
+      if (this.#keysRead === 0 || !isWrite) throw etcdErrorToCommandError(error);
       const why = "some keys may have been imported; running the command again skips them";
-      throw withNextStep(explainRefusal(error), { why, try: [] });
+      throw withNextStep(etcdErrorToCommandError(error), { why, try: [] });
     } finally {
       this.#progress.end();
     }
@@ -193,7 +193,7 @@ class EtcdImport {
     );
   }
 
-  #notes({ notes, users }: AccessPlan): string[] {
+  #notes({ notes, users }: AccessImportPlan): string[] {
     const expiredNote = `skipped ${formatCount(this.#expiredCount, "key")} whose lease has ended meanwhile`;
     const passwordNote = this.#context.printer.hints.rewrite(
       "etcd does not reveal passwords, so the new users have none: quorate user passwd USER",

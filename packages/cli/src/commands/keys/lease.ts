@@ -79,12 +79,12 @@ async function retryDuringOutage<Result>(
   { printer }: CommandContext,
   renew: () => Promise<Result>,
 ): Promise<Result> {
-  for (let isReported = false; ; isReported = true) {
+  for (let hasWarned = false; ; hasWarned = true) {
     try {
       return await renew();
     } catch (error) {
       if (!(error instanceof RequestError && OUTAGE_CODES.has(error.code))) throw error;
-      if (!isReported) printer.note(`the lease may have expired; still trying: ${error.message}`);
+      if (!hasWarned) printer.note(`the lease may have expired; still trying: ${error.message}`);
     }
   }
 }

@@ -60,7 +60,7 @@ async function resolveValue(
   { file, ignoreValue }: PutFlags,
 ): Promise<Uint8Array> {
   const valueSources = [text, file, ignoreValue ? "" : undefined].filter(
-    (one) => one !== undefined,
+    (source) => source !== undefined,
   );
   if (valueSources.length > 1) {
     throw new CommandError("usage", "more than one value was given", {

@@ -36,7 +36,7 @@ export interface StoppedNode {
  * Writes the missing `run.json` of each running node that has none. That file records a node's
  * process, and is needed to stop the node. The process is found by asking the node for its status.
  */
-async function adoptUnrecordedProcesses(cluster: LocalCluster): Promise<void> {
+async function restoreMissingRunFiles(cluster: LocalCluster): Promise<void> {
   const unrecorded = cluster
     .nodes()
     .filter(
@@ -52,7 +52,7 @@ export async function stopAllNodes(
   graceMs: number | null,
   reason: string,
 ): Promise<StoppedNode[]> {
-  await adoptUnrecordedProcesses(cluster);
+  await restoreMissingRunFiles(cluster);
   const stopped = await Promise.all(
     cluster
       .nodes()

@@ -43,7 +43,7 @@ export async function confirmRemoval(
  * Stops the old cluster, and deletes it or sets it aside. First checks that the new cluster can be
  * created, and throws if not. Returns the settings for the new cluster.
  */
-export async function deleteOrSetAsideOld(
+export async function deleteOrSetAsideOldCluster(
   context: CommandContext,
   name: string,
   requested: RequestedSettings,

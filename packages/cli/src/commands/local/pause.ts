@@ -27,20 +27,20 @@ interface PauseAction {
   readonly requiredState: LocalNodeState;
   /** The verb that starts the success message. */
   readonly pastTense: string;
-  readonly documentKind: string;
+  readonly jsonOutputKind: string;
 }
 
 const PAUSE: PauseAction = {
   signal: "SIGSTOP",
   requiredState: "running",
   pastTense: "Paused",
-  documentKind: "PauseResult",
+  jsonOutputKind: "PauseResult",
 };
 const RESUME: PauseAction = {
   signal: "SIGCONT",
   requiredState: "paused",
   pastTense: "Resumed",
-  documentKind: "ResumeResult",
+  jsonOutputKind: "ResumeResult",
 };
 
 /** Signals one node. Returns `[id]` if its state changed, and otherwise an empty array. */
@@ -79,7 +79,7 @@ async function pauseOrResume(
       : await selectLocalNodes(context, cluster, selectors, [action.requiredState]);
   if (ids.length === 0) context.printer.line(`No node is ${action.requiredState}.`);
   const changed = ids.flatMap((id) => signalNode(context, cluster, id, action));
-  context.printer.printJsonDocument(action.documentKind, { nodes: changed });
+  context.printer.printJsonDocument(action.jsonOutputKind, { nodes: changed });
 }
 
 export function addPauseCommand({ program, runAction }: CommandLine): void {

@@ -49,7 +49,7 @@ import { acquireClusterLock, targetOf } from "../../target/local-nodes.ts";
 import {
   handleFailedRestore,
   confirmRemoval,
-  deleteOrSetAsideOld,
+  deleteOrSetAsideOldCluster,
   deleteOrPutBackOldCluster,
 } from "./old-cluster.ts";
 import { withStartProgress } from "./while-starting.ts";
@@ -162,7 +162,7 @@ async function openOrCreate(
       backup,
     });
   }
-  const settings = isFresh ? await deleteOrSetAsideOld(context, name, requested) : requested;
+  const settings = isFresh ? await deleteOrSetAsideOldCluster(context, name, requested) : requested;
   const existing = openForUp(context.stateRoot, name, settings);
   if (!isFresh) await checkAppModule(settings, existing, { isFresh, backup });
   if (existing !== null) {
@@ -305,7 +305,7 @@ function printConnectionHints({ printer }: CommandContext, { keyPath, file }: Lo
   if (variables !== null) printer.line(`For etcd's clients:\n${variables}`);
 }
 
-function connectionFields({ keyPath, file }: LocalCluster): Record<string, JsonValue> {
+function connectionJsonFields({ keyPath, file }: LocalCluster): Record<string, JsonValue> {
   const [httpAddresses, etcdEndpoints] = [httpAddressesOf(file), etcdEndpointsOf(file)];
   return {
     ...(keyPath === null ? {} : { clusterKey: keyPath }),
@@ -343,7 +343,7 @@ function printRunning(
   printer.printJsonDocument("UpResult", {
     name: cluster.name,
     directory: cluster.file.directory,
-    ...connectionFields(cluster),
+    ...connectionJsonFields(cluster),
     ...(cluster.file.slow === true ? { slow: true } : {}),
     ...(cluster.file.app === undefined ? {} : { app: cluster.file.app }),
     alreadyRunning: launched.length === 0,

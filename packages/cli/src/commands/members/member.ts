@@ -138,8 +138,8 @@ async function replaceMember(
   newIdAndAddress: readonly string[],
   flags: ChangeFlags,
 ): Promise<void> {
-  const [withId, address, ...extraArguments] = newIdAndAddress;
-  if (withId === undefined) return replaceLocal(context, id, flags);
+  const [replacementId, address, ...extraArguments] = newIdAndAddress;
+  if (replacementId === undefined) return replaceLocal(context, id, flags);
   if (address === undefined || extraArguments.length > 0) {
     throw new CommandError("usage", "replace takes a new name and its address, or neither", {
       try: [`quorate member replace ${id} n4 127.0.0.1:7004`, `quorate member replace ${id}`],
@@ -148,7 +148,7 @@ async function replaceMember(
   const requested = {
     kind: "replace",
     id: checkedId(id),
-    withId: checkedId(withId),
+    withId: checkedId(replacementId),
     address: checkedAddress(address),
   } as const;
   return runMemberChange(context, requested, flags);
@@ -185,11 +185,11 @@ export function addMemberCommand({ program, runAction }: CommandLine): void {
     .command("list")
     .summary("list the members and their roles")
     .action(() => runAction(listMembers));
-  const changeCommand = (name: string, summary: string): Command =>
+  const addChangeSubcommand = (name: string, summary: string): Command =>
     withChangeFlags(member.command(name).summary(summary));
-  const nodeChangeCommand = (name: string, summary: string): Command =>
-    changeCommand(name, summary).argument("<node>", MEMBER_HELP);
-  changeCommand("add", "add a member, which votes once it has caught up")
+  const addSubcommandWithNodeArgument = (name: string, summary: string): Command =>
+    addChangeSubcommand(name, summary).argument("<node>", MEMBER_HELP);
+  addChangeSubcommand("add", "add a member, which votes once it has caught up")
     .argument("<id>", "name of the new member, which no member has had before")
     .argument("<host:port>", "address at which the other members reach it")
     .option("--learner", "add it as a learner, which replicates the log but does not vote", false)
@@ -199,19 +199,19 @@ export function addMemberCommand({ program, runAction }: CommandLine): void {
         runMemberChange(context, { kind: "add", ...fields, asLearner: learner === true }, flags),
       );
     });
-  nodeChangeCommand("promote", "make a learner or a provisional voter a permanent voter").action(
-    (id: string, flags: ChangeFlags) =>
-      runAction((context) =>
-        runMemberChange(context, { kind: "promote", id: checkedId(id) }, flags),
-      ),
+  addSubcommandWithNodeArgument(
+    "promote",
+    "make a learner or a provisional voter a permanent voter",
+  ).action((id: string, flags: ChangeFlags) =>
+    runAction((context) => runMemberChange(context, { kind: "promote", id: checkedId(id) }, flags)),
   );
-  nodeChangeCommand("remove", "remove a member, even the leader").action(
+  addSubcommandWithNodeArgument("remove", "remove a member, even the leader").action(
     (id: string, flags: ChangeFlags) =>
       runAction((context) =>
         runMemberChange(context, { kind: "remove", id: checkedId(id) }, flags),
       ),
   );
-  nodeChangeCommand("replace", "replace a member with a new one in a single change")
+  addSubcommandWithNodeArgument("replace", "replace a member with a new one in a single change")
     .argument(
       "[new-id-and-host:port...]",
       "name and address of the new member; a local cluster can start one itself",
@@ -219,7 +219,7 @@ export function addMemberCommand({ program, runAction }: CommandLine): void {
     .action((id: string, replacement: string[], flags: ChangeFlags) =>
       runAction((context) => replaceMember(context, id, replacement, flags)),
     );
-  nodeChangeCommand("update", "change a member's address")
+  addSubcommandWithNodeArgument("update", "change a member's address")
     .argument("<host:port>", "its new address")
     .action((id: string, address: string, flags: ChangeFlags) => {
       const fields = { id: checkedId(id), address: checkedAddress(address) };

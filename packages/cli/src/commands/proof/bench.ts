@@ -116,12 +116,12 @@ async function withBenchSetup(
 async function benchReadsAndWrites(
   context: CommandContext,
   workload: string,
-  readShare: number,
+  readFraction: number,
   flags: ReadWriteFlags,
 ): Promise<void> {
   const { consistency, valSize } = flags;
   const value = Buffer.alloc(valSize, "v");
-  await withBenchSetup(context, flags, readShare === 1, async ({ pool, keys, plan }) => {
+  await withBenchSetup(context, flags, readFraction === 1, async ({ pool, keys, plan }) => {
     // Write the key that the benchmark's reads will fetch. Then read it with each client, so that
     // every connection is open before measuring.
     const keyToRead = keys.keyAt(0);
@@ -130,7 +130,7 @@ async function benchReadsAndWrites(
     const load = new LoadGenerator(plan);
     const result = await withProgress(context, load, plan, () =>
       load.run((requestIndex, clientIndex) =>
-        isRead(requestIndex, readShare)
+        isRead(requestIndex, readFraction)
           ? pool.clientFor(clientIndex).get(keyToRead, { consistency })
           : pool.clientFor(clientIndex).put(keys.keyAt(requestIndex), value),
       ),
@@ -140,8 +140,8 @@ async function benchReadsAndWrites(
 }
 
 /** Interleaves reads and writes evenly and deterministically. */
-function isRead(requestIndex: number, share: number): boolean {
-  return Math.floor((requestIndex + 1) * share) > Math.floor(requestIndex * share);
+function isRead(requestIndex: number, readFraction: number): boolean {
+  return Math.floor((requestIndex + 1) * readFraction) > Math.floor(requestIndex * readFraction);
 }
 
 async function benchWatch(
@@ -161,16 +161,16 @@ async function benchWatch(
 
 async function benchFailover(context: CommandContext, flags: FailoverFlags): Promise<void> {
   const { rounds, prefix } = flags;
-  const kind = flags.cut === true ? "cut" : flags.signal;
+  const faultKind = flags.cut === true ? "cut" : flags.signal;
   const victim = flags.follower === true ? "follower" : "leader";
   const { measureFailover } = await import("../../bench/failover.ts");
   const cluster = requireLocalCluster(context);
   const writeStalls = new Latencies();
   const progress = new ProgressLine(context.stderr, context.options.quiet);
-  progress.show(() => `${kind}, ${victim}: ${writeStalls.count} of ${rounds} rounds`);
+  progress.show(() => `${faultKind}, ${victim}: ${writeStalls.count} of ${rounds} rounds`);
   const signal = context.interrupts.enableGracefulStop();
   const keys = new BenchKeys(prefix, prefix.length + 1, 1);
-  const plan = { rounds, kind, victim, key: keys.keyAt(0), signal } as const;
+  const plan = { rounds, kind: faultKind, victim, key: keys.keyAt(0), signal } as const;
   await withKeyCleanup(context, targetOf(cluster), keys, async () => {
     try {
       await measureFailover(context, cluster, plan, writeStalls);
@@ -180,11 +180,11 @@ async function benchFailover(context: CommandContext, flags: FailoverFlags): Pro
   });
   const { printer } = context;
   printer.line(
-    `writes stopped for ${describeLatencies(writeStalls)} (${rounds} rounds of ${kind}, ${victim})`,
+    `writes stopped for ${describeLatencies(writeStalls)} (${rounds} rounds of ${faultKind}, ${victim})`,
   );
   printer.printJsonDocument("BenchResult", {
     workload: "failover",
-    fault: kind,
+    fault: faultKind,
     victim,
     rounds,
     ...latencyFields(writeStalls),

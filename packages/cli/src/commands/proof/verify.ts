@@ -27,7 +27,11 @@ import {
 import type { Target } from "../../cluster/target.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
 import { observeTarget } from "../../target/observed-cluster.ts";
-import { faultLine, verifyFields, verifyLines } from "../../verify/verify-report.ts";
+import {
+  faultLine,
+  verifyReportJsonFields,
+  verifyReportLines,
+} from "../../verify/verify-report.ts";
 import { resolveTarget } from "../../target/resolve-target.ts";
 import type { FaultKind, FaultTarget } from "../../verify/faults/fault-kind.ts";
 import { KillFault, PauseFault } from "../../verify/faults/process-faults.ts";
@@ -297,7 +301,7 @@ async function verify(context: CommandContext, flags: VerifyFlags): Promise<numb
     if (keepsEvidence) copyNodeLogs(folder, selectedTarget);
     const { printer } = context;
     const keptHistoryPath = keepsEvidence || flags.history !== undefined ? historyPath : null;
-    for (const text of verifyLines(report, printer.paint)) printer.line(text);
+    for (const text of verifyReportLines(report, printer.paint)) printer.line(text);
     if (keptHistoryPath !== null) printer.line(`history  ${keptHistoryPath}`);
     if (keepsEvidence && selectedTarget.cluster !== null) printer.line(`logs     ${folder}`);
     const resultLabel = keepsEvidence
@@ -305,7 +309,7 @@ async function verify(context: CommandContext, flags: VerifyFlags): Promise<numb
       : printer.paint("good", "✓ PASSED");
     printer.line(`${resultLabel}  seed ${seed}`);
     printer.printJsonDocument("VerifyResult", {
-      ...verifyFields(report),
+      ...verifyReportJsonFields(report),
       seed,
       history: keptHistoryPath,
     });

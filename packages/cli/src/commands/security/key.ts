@@ -51,7 +51,7 @@ const SPECIFY_CLUSTER_HINT = "add --config or --endpoints, to see which members 
  */
 const ROTATE_BEFORE_EXPIRY_MS = 180 * 86_400_000;
 
-function clusterIdArgument(text: string): string {
+function parseClusterIdArgument(text: string): string {
   if (isIdentifier(text)) return text;
   throw new CommandError("usage", `"${text}" is not a valid cluster id`, {
     why: ["it is the nodes' cluster-id: 1 to 64 letters, digits, dots, dashes and underscores"],
@@ -138,7 +138,7 @@ export function addKeyCommand({ program, runAction }: CommandLine): void {
     .command("create")
     .summary("write a new cluster key; never overwrites a file")
     .argument("<file>", "where to write it")
-    .requiredOption("--cluster-id <id>", "the cluster-id of the nodes", clusterIdArgument)
+    .requiredOption("--cluster-id <id>", "the cluster-id of the nodes", parseClusterIdArgument)
     .action((file: string, { clusterId }: { readonly clusterId: string }) =>
       runAction((context) => create(context, file, clusterId)),
     );
@@ -198,8 +198,8 @@ function printKeyReport(
 ): void {
   const { key } = file;
   printer.line(`${file.path}: the key of cluster ${key.clusterId}`);
-  printer.line(authorityLine(key.signer, "signs"));
-  if (key.previous !== null) printer.line(authorityLine(key.previous, "is still trusted"));
+  printer.line(formatCaLine(key.signer, "signs"));
+  if (key.previous !== null) printer.line(formatCaLine(key.previous, "is still trusted"));
   if (members !== null) printer.table(membersTable(members, key), "readable");
   for (const line of users === null ? [] : describeUsers(users)) printer.line(line);
   printNextSteps(
@@ -217,7 +217,7 @@ function printKeyReport(
   });
 }
 
-function authorityLine({ id, expiresAtMs }: Authority, role: string): string {
+function formatCaLine({ id, expiresAtMs }: Authority, role: string): string {
   const verb = expiresAtMs > Date.now() ? "expires" : "expired";
   return `CA ${id} ${role}; it ${verb} on ${new Date(expiresAtMs).toISOString().slice(0, 10)}`;
 }

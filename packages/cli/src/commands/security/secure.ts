@@ -46,16 +46,16 @@ async function secure(context: CommandContext, { dryRun, force }: SecureFlags): 
       : null;
   const wasTlsRequired = accessSettings?.isTlsRequired === true;
   if (!wasTlsRequired) printMembers(printer, members);
-  const isChanged = !wasTlsRequired && canRequireTls && !dryRun;
-  if (isChanged) {
+  const shouldRequireTls = !wasTlsRequired && canRequireTls && !dryRun;
+  if (shouldRequireTls) {
     const change = [{ kind: "requireTls" }] as const;
     await sendRequestTo(context, target, { isWrite: true }, (client) =>
       client.auth.change(change, { force }),
     );
   }
   printer.printJsonDocument("SecureResult", {
-    isTlsRequired: wasTlsRequired || isChanged,
-    isChanged,
+    isTlsRequired: wasTlsRequired || shouldRequireTls,
+    isChanged: shouldRequireTls,
     members: members.map((member) => ({
       ...memberSecurityJsonFields(member),
       ...plaintextFields(member),
@@ -64,7 +64,7 @@ async function secure(context: CommandContext, { dryRun, force }: SecureFlags): 
   if (accessSettings === null || !(wasTlsRequired || canRequireTls)) {
     throw lockoutError(members, anyReplied);
   }
-  printOutcome(printer, accessSettings, isChanged);
+  printOutcome(printer, accessSettings, shouldRequireTls);
 }
 
 /**

@@ -178,7 +178,10 @@ export function createLocalActions(
   };
 }
 
-async function liveOptions(context: CommandContext, base: DashOptions): Promise<DashOptions> {
+async function optionsForLiveCluster(
+  context: CommandContext,
+  base: DashOptions,
+): Promise<DashOptions> {
   const target = resolveTarget(context);
   await requireMonitorPermission(target, "dash");
   const { cluster } = target;
@@ -221,7 +224,7 @@ async function resolveDashOptions(
     };
   }
   if (replayFile === undefined) {
-    if (at === undefined) return await liveOptions(context, base);
+    if (at === undefined) return await optionsForLiveCluster(context, base);
     throw new CommandError("usage", "--at requires --replay", {
       try: ["quorate dash --replay run.jsonl --at 40s"],
     });
@@ -242,7 +245,7 @@ async function dash(context: CommandContext, flags: DashFlags): Promise<number> 
   for (;;) {
     const exitCodeOrTour = await runDash(options);
     if (exitCodeOrTour !== "tour") return exitCodeOrTour;
-    await takeTour(context);
+    await runTour(context);
   }
 }
 
@@ -312,7 +315,7 @@ export function runShortcutCommand(
  * Runs `quorate tour`, the guided demo, in this terminal. If it fails, waits for Enter so that the
  * user can read the error.
  */
-async function takeTour({
+async function runTour({
   scriptPath,
   environment,
   options,

@@ -13,7 +13,7 @@ import { pastEvents } from "../../cluster/events/past-events.ts";
 import { requireMonitorPermission } from "../../cluster/observation/require-monitor.ts";
 import type { ClusterReport } from "../../cluster/health/report-types.ts";
 import { describeSecurity } from "../../cluster/health/security-report.ts";
-import { currentSecurity } from "../../cluster/reports/security-lines.ts";
+import { currentSecurityReport } from "../../cluster/reports/security-lines.ts";
 import { findQuorumRisks, statusesIn } from "../../cluster/health/findings.ts";
 import { electionsIn } from "../../why/elections.ts";
 import { checkTiming, type NodeTiming } from "../../why/timing.ts";
@@ -50,7 +50,7 @@ function nullOnRequestError<T>(request: Promise<T>): Promise<T | null> {
  * Triggers disk syncs to measure, by sending deletes whose condition is always false. Every node
  * syncs these deletes to its log, but no key changes.
  */
-async function causeSyncs({ printer }: CommandContext, client: QuorateClient): Promise<void> {
+async function triggerDiskSyncs({ printer }: CommandContext, client: QuorateClient): Promise<void> {
   const signal = AbortSignal.timeout(MEASURE_MS);
   while (!signal.aborted) {
     try {
@@ -139,7 +139,7 @@ function timingRow({
 function checkSecurity(
   report: ClusterReport,
 ): { name: string; text: string; advice: string | null }[] {
-  const security = currentSecurity(report);
+  const security = currentSecurityReport(report);
   if (security === null) return [];
   const warnings = security.warnings.map(({ code, text, remedy }) => ({
     name: code,
@@ -164,11 +164,14 @@ async function doctor(context: CommandContext): Promise<number> {
   });
   await reconnectToObservedNodes(client, report.nodes);
   printer.progress(`measuring for ${formatDuration(MEASURE_MS)}`);
-  const measuring = report.nodes.flatMap((node) => {
+  const pendingTimings = report.nodes.flatMap((node) => {
     const status = statusOf(node);
     return status === null ? [] : measureNode(client, node.address, status, statusesIn(report));
   });
-  const [nodes] = await Promise.all([Promise.all(measuring), causeSyncs(context, client)]);
+  const [nodes] = await Promise.all([
+    Promise.all(pendingTimings),
+    triggerDiskSyncs(context, client),
+  ]);
   const quorumRisks = findQuorumRisks(report).map(({ code, text, remedy }) => ({
     name: code,
     text,

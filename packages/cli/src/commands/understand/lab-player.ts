@@ -107,7 +107,10 @@ async function playOnce(
   const quit = new AbortController();
   const recording = new FilmEditor(story.name, story.question);
   const runner = new RecordingStoryRunner(daemons, recording, quit.signal);
-  const player = new StoryPlayer(recording, { waitsForEnter, endsByItself: story === slowTour });
+  const player = new StoryPlayer(recording, {
+    waitsForEnter,
+    finishesAutomatically: story === slowTour,
+  });
   const runFailure = runner.run(story).then(
     () => {
       recording.isComplete = true;

@@ -89,14 +89,14 @@ async function runStories(
   using terminal = new TerminalNarrator(context, pace, signal);
   const results = [];
   for (const story of stories) {
-    const beganMs = performance.now();
+    const startedAtMs = performance.now();
     const narration: Pick<Passage, "kind" | "text">[] = [];
     const write = (passage: Passage): void => {
       narration.push(passage);
       terminal.write(passage);
     };
     const failure = await runStory(story, { write, pause: () => terminal.pause() }, signal);
-    const tookMs = Math.round(performance.now() - beganMs);
+    const tookMs = Math.round(performance.now() - startedAtMs);
     printer.line(
       failure === null
         ? printer.paint(
@@ -234,7 +234,7 @@ export function addLabCommands({ program, runAction }: CommandLine): void {
 type Pace = "fast" | "reading" | "step";
 
 const WRAP_COLUMNS = 79;
-const TONES: Readonly<Partial<Record<Passage["kind"], Tone>>> = {
+const TEXT_STYLE_BY_PASSAGE_KIND: Readonly<Partial<Record<Passage["kind"], Tone>>> = {
   title: "strong",
   legend: "dim",
   quote: "warning",
@@ -265,7 +265,7 @@ class TerminalNarrator implements NarrationSink {
   write(passage: Passage): void {
     const { printer } = this.#context;
     const { kind } = passage;
-    const tone = TONES[kind];
+    const tone = TEXT_STYLE_BY_PASSAGE_KIND[kind];
     if (kind !== "quote" && kind !== "check") printer.line("");
     for (const line of passageLines(
       { kind, text: printer.hints.rewrite(passage.text) },

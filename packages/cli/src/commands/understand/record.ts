@@ -31,7 +31,7 @@ interface RecordFlags {
  * node already keeps a trace: a record of its Raft core's recent inputs and outputs. So the
  * recording need only last long enough to fetch every node's trace.
  */
-const TRACE_ONLY_DURATION_MS = 1000;
+const TEST_EXPORT_RECORDING_MS = 1000;
 
 interface ReplayResult {
   /** How many recorded inputs were replayed through the Raft core. */
@@ -85,7 +85,7 @@ async function recordLive(
   const stats = await recordTo(
     context,
     path,
-    durationMs ?? (file === undefined ? TRACE_ONLY_DURATION_MS : null),
+    durationMs ?? (file === undefined ? TEST_EXPORT_RECORDING_MS : null),
   );
   if (stats.gaps > 0) {
     printer.note(
@@ -117,14 +117,14 @@ function checkFlags({ file, from, asTest, for: durationMs }: RecordFlags): void 
 async function record(
   context: CommandContext,
   flags: RecordFlags,
-  scratchPath: string,
+  temporaryPath: string,
 ): Promise<void> {
   checkFlags(flags);
   const { file, from, asTest, force } = flags;
   const testPath = asTest === true ? "incident.test.mjs" : asTest;
   const testFiles = testPath === undefined ? [] : [testPath, tracePathOf(testPath)];
   checkOutputPaths(file === undefined ? testFiles : [file, ...testFiles], force, from);
-  const path = from ?? file ?? scratchPath;
+  const path = from ?? file ?? temporaryPath;
   const recording = from === undefined ? await recordLive(context, path, flags) : null;
   const test = testPath === undefined ? null : await exportTest(context, path, testPath);
   context.printer.printJsonDocument("RecordResult", { recording, test });

@@ -46,7 +46,7 @@ async function writeReport(
   context: CommandContext,
   file: string,
   flags: ReportFlags,
-  scratchPath: string,
+  temporaryRecordingPath: string,
 ): Promise<void> {
   // Require the .html extension, so that a recording passed by mistake as the output file is not
   // overwritten.
@@ -60,7 +60,7 @@ async function writeReport(
     );
   }
   checkOutputPaths([file], true, flags.from);
-  const recordingPath = flags.from ?? scratchPath;
+  const recordingPath = flags.from ?? temporaryRecordingPath;
   if (flags.from === undefined) await recordTo(context, recordingPath, flags.for);
   context.printer.progress("reading the recording");
   /**

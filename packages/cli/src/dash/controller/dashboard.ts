@@ -52,7 +52,7 @@ export class Dashboard {
   #cluster: ClusterState;
   #ui: UiState;
   /** The log entries, keys and key history fetched from the selected node for the current page. */
-  #lookups: Lookups = NO_LOOKUPS;
+  #fetchedPageData: Lookups = NO_LOOKUPS;
   readonly tasks: TaskRunner;
   /** Replays one election or write in slow motion. */
   readonly player: Player;
@@ -100,7 +100,7 @@ export class Dashboard {
     this.#cluster = reduce(this.#cluster, input, atMs);
     if (this.#cluster.generation !== generation) {
       this.#ui = afterRebuild(this.#ui);
-      this.#lookups = NO_LOOKUPS;
+      this.#fetchedPageData = NO_LOOKUPS;
       this.player.clearAfterRebuild();
     }
     this.#ui = withSelectedNode(this.#ui, this.#cluster);
@@ -109,7 +109,7 @@ export class Dashboard {
   }
 
   setLookups(lookups: Lookups): void {
-    this.#lookups = lookups;
+    this.#fetchedPageData = lookups;
     const keys = this.#ui.page === "keys" ? (lookups.keys ?? []) : [];
     const selectedRecord = keys[rowOfKey(keys, this.#ui.selectedKey)];
     if (selectedRecord !== undefined) {
@@ -160,7 +160,7 @@ export class Dashboard {
       view,
       ui: this.#ui,
       selected,
-      lookups: this.#lookups,
+      lookups: this.#fetchedPageData,
       liveFrame: this.#options.traces?.frameFor(view, focusedNode?.id ?? null) ?? null,
       caption: this.#options.caption ?? null,
       rewindPosition: `${this.#rewindBuffer.indexAt(atMs) + 1}/${this.#rewindBuffer.moments.length}`,
@@ -221,7 +221,7 @@ export class Dashboard {
     const { action, changesCluster } = binding;
     // Changes to the cluster are refused while the screen shows a past state. Stopping the
     // generated demo traffic is an exception.
-    const stopsDemoLoad = action === "demoLoad" && this.#ui.isLoadRunning;
+    const stopsDemoLoad = action === "demoLoad" && this.#ui.isDemoLoadRunning;
     const refusal =
       changesCluster && !stopsDemoLoad ? whyChangesDisabled(this.#permissions()) : null;
     if (refusal !== null) this.#applyPlan({ kind: "refuse", why: refusal });

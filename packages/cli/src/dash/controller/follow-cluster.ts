@@ -17,7 +17,7 @@ export function afterRebuild(ui: UiState): UiState {
     selectedKey: null,
     markedMoment: null,
     partitionSides: new Map(),
-    isLoadRunning: false,
+    isDemoLoadRunning: false,
   };
 }
 

@@ -3,7 +3,7 @@
  * command's effect.
  */
 import { isSlow, type NodeId } from "@quorate/wire";
-import { workingIds } from "../../cluster/health/cluster-report.ts";
+import { workingNodeIds } from "../../cluster/health/cluster-report.ts";
 import { tolerableFailures, votingGroups } from "../../cluster/health/safe-losses.ts";
 import type { Permissions, ActionPlan } from "./actions.ts";
 import { liveScene } from "../diagram/live-scene.ts";
@@ -21,14 +21,14 @@ export const PARTITION_SIDE_LABELS = ["A", "B", "C"] as const;
 const NEW_NODE_ID = "new node";
 
 /** The state that decides which keyboard shortcuts are enabled, and what they do. */
-export interface KeyContext {
+export interface ShortcutContext {
   readonly view: ClusterView;
   readonly ui: UiState;
   readonly selected: NodeRow | null;
   readonly permissions: Permissions;
 }
 
-export function planCommand(action: ClusterAction, context: KeyContext): ActionPlan {
+export function planCommand(action: ClusterAction, context: ShortcutContext): ActionPlan {
   const { selected } = context;
   if (selected === null) return refuse("no node is known");
   switch (action) {
@@ -46,7 +46,7 @@ export function planCommand(action: ClusterAction, context: KeyContext): ActionP
     case "moveLeader":
       return planLeaderTransfer(selected);
     case "timeOut":
-      return planTimeOut(selected);
+      return planElectionTimeout(selected);
     case "addNode":
     case "removeNode":
       return planMembershipChange(action, selected.id, context);
@@ -64,7 +64,7 @@ export function planCommand(action: ClusterAction, context: KeyContext): ActionP
  * it hard to cause a split vote: the user must time out two nodes before either receives the
  * other's vote request.
  */
-function planTimeOut({ id, address, status, localNode }: NodeRow): ActionPlan {
+function planElectionTimeout({ id, address, status, localNode }: NodeRow): ActionPlan {
   // Do not require an up-to-date status. A node that has just restarted may already accept the
   // request, although the dashboard has not received its new status yet.
   if (status === null || (localNode !== null && localNode.state !== "running")) {
@@ -95,13 +95,13 @@ function refuse(why: string): ActionPlan {
 function planMembershipChange(
   action: "addNode" | "removeNode",
   id: NodeId,
-  { view: { report }, permissions: { hasLocalActions } }: KeyContext,
+  { view: { report }, permissions: { hasLocalActions } }: ShortcutContext,
 ): ActionPlan {
   if (report.failureTolerance < 0) {
     return refuse("a membership change needs a quorum; try: quorate why no-leader");
   }
   const [voters = []] = votingGroups(report.members);
-  const working = workingIds(report);
+  const working = workingNodeIds(report);
   const describeEffect = (newVoters: readonly NodeId[], available: readonly NodeId[]): string => {
     const toleratedFailures = tolerableFailures([newVoters], available, report.cuts);
     const availableVoterCount = newVoters.filter((voterId) => available.includes(voterId)).length;
@@ -125,7 +125,7 @@ function planMembershipChange(
  * The side of each node when the partition editor opens. Uses the current network partition if
  * there is one that the editor can show, and otherwise the user's last choice.
  */
-export function initialSides({ view, ui }: KeyContext): UiState["partitionSides"] {
+export function initialSides({ view, ui }: ShortcutContext): UiState["partitionSides"] {
   const { partitionSides } = liveScene(view, null);
   if (partitionSides.length === 0 || partitionSides.length > PARTITION_SIDE_LABELS.length) {
     return ui.partitionSides;
@@ -133,7 +133,7 @@ export function initialSides({ view, ui }: KeyContext): UiState["partitionSides"
   return new Map(partitionSides.flatMap(({ nodes }, side) => nodes.map((id) => [id, side])));
 }
 
-function partitionGroups({ view, ui }: KeyContext): NodeId[][] {
+function partitionGroups({ view, ui }: ShortcutContext): NodeId[][] {
   const ids = view.report.members.map(({ id }) => id);
   return PARTITION_SIDE_LABELS.map((_, side) =>
     ids.filter((id) => (ui.partitionSides.get(id) ?? 0) === side),
@@ -141,12 +141,12 @@ function partitionGroups({ view, ui }: KeyContext): NodeId[][] {
 }
 
 /** Describes the effect of the partition that is selected in the editor. */
-export function effectOfPartition(context: KeyContext): string {
+export function effectOfPartition(context: ShortcutContext): string {
   const { view } = context;
   const groups = partitionGroups(context);
   if (groups.length < 2) return "all nodes are on one side: no link would be cut";
   const voterSets = votingGroups(view.report.members);
-  const working = workingIds(view.report);
+  const working = workingNodeIds(view.report);
   const majoritySide = groups.find(
     (group) =>
       tolerableFailures(

@@ -79,7 +79,7 @@ export function rowOfChange(changes: readonly ShownChange[], revision: number | 
  * single client would not work, because a client rejects data older than the newest revision that
  * it has seen. After reading from an up-to-date node, it could not read from a lagging node.
  */
-export class LookupClient {
+export class LookupClientProvider {
   readonly #connect: () => QuorateClient;
   #current: { readonly processKey: string; readonly client: QuorateClient } | null = null;
   #isClosed = false;

@@ -33,9 +33,9 @@ interface Playable {
   readonly steps: readonly { readonly sentence: string }[];
 }
 
-export interface Playback<Shown extends Playable = Episode> {
+export interface Playback<Content extends Playable = Episode> {
   /** The animation being played. The default type, `Episode`, is a replay of one election or write. */
-  readonly episode: Shown;
+  readonly episode: Content;
   /** Index of the current step. */
   readonly step: number;
   /** The fraction of the step's duration that has passed, from 0 to 1. */
@@ -46,7 +46,10 @@ export interface Playback<Shown extends Playable = Episode> {
   readonly speed: number;
 }
 
-export function startPlayback<Shown extends Playable>(episode: Shown, speed = 1): Playback<Shown> {
+export function startPlayback<Content extends Playable>(
+  episode: Content,
+  speed = 1,
+): Playback<Content> {
   return { episode, step: 0, stepProgress: 0, playState: "playing", speed };
 }
 
@@ -54,16 +57,16 @@ export function hasEnded({ episode, step, stepProgress }: Playback<Playable>): b
   return step >= episode.steps.length - 1 && stepProgress >= 1;
 }
 
-/** The playback after `passedMs`. It never skips a step, however long a frame takes. */
-export function advance<Shown extends Playable>(
-  playback: Playback<Shown>,
-  passedMs: number,
-): Playback<Shown> {
+/** The playback after `elapsedMs`. It never skips a step, however long a frame takes. */
+export function advance<Content extends Playable>(
+  playback: Playback<Content>,
+  elapsedMs: number,
+): Playback<Content> {
   const { episode, step, playState, speed } = playback;
   if (playState === "paused") return playback;
   const readingMs = STEP_MS.perCharacter * (episode.steps[step]?.sentence.length ?? 0);
   const stepProgress =
-    playback.stepProgress + (passedMs * speed) / Math.max(STEP_MS.min, readingMs);
+    playback.stepProgress + (elapsedMs * speed) / Math.max(STEP_MS.min, readingMs);
   if (stepProgress < 1) return { ...playback, stepProgress };
   return playState === "playing" && step < episode.steps.length - 1
     ? { ...playback, step: step + 1, stepProgress: 0 }
@@ -74,17 +77,17 @@ export function advance<Shown extends Playable>(
  * Jumps forward or back by `steps`, plays the step that it lands on, and then pauses. `Infinity`
  * jumps to the last step, and `-Infinity` to the first.
  */
-export function stepBy<Shown extends Playable>(
-  playback: Playback<Shown>,
+export function stepBy<Content extends Playable>(
+  playback: Playback<Content>,
   steps: number,
-): Playback<Shown> {
+): Playback<Content> {
   const lastStep = playback.episode.steps.length - 1;
   const step = Math.max(0, Math.min(playback.step + steps, lastStep));
   return { ...playback, step, stepProgress: 0, playState: "stepping" };
 }
 
 /** Pauses or resumes. If the playback has ended, restarts it from the first step. */
-function togglePause<Shown extends Playable>(playback: Playback<Shown>): Playback<Shown> {
+function togglePause<Content extends Playable>(playback: Playback<Content>): Playback<Content> {
   if (hasEnded(playback)) return startPlayback(playback.episode, playback.speed);
   return { ...playback, playState: playback.playState === "playing" ? "paused" : "playing" };
 }
@@ -109,10 +112,10 @@ export function toggleFolding(playback: Playback): Playback {
   return { ...playback, episode, step };
 }
 
-function changeSpeed<Shown extends Playable>(
-  playback: Playback<Shown>,
+function changeSpeed<Content extends Playable>(
+  playback: Playback<Content>,
   direction: 1 | -1,
-): Playback<Shown> {
+): Playback<Content> {
   const speed =
     direction > 0
       ? SPEEDS.find((candidate) => candidate > playback.speed)
@@ -125,11 +128,11 @@ export function stepsForKey(key: string): number {
 }
 
 /** Handles the keys that pause, step, restart and change the speed, and ignores all others. */
-export function handlePlaybackKey<Shown extends Playable>(
+export function handlePlaybackKey<Content extends Playable>(
   action: KeyAction,
   key: string,
-  playback: Playback<Shown>,
-): Playback<Shown> {
+  playback: Playback<Content>,
+): Playback<Content> {
   switch (action) {
     case "pausePlayback":
       return togglePause(playback);

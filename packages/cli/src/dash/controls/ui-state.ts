@@ -79,7 +79,7 @@ export interface UiState {
    */
   readonly replayedAtMs: number | null;
   /** Whether the dashboard is sending generated reads and writes to the cluster, as a demo. */
-  readonly isLoadRunning: boolean;
+  readonly isDemoLoadRunning: boolean;
 }
 
 /** Access to the UI state, for the parts of the dashboard that change it asynchronously. */
@@ -106,5 +106,5 @@ export const INITIAL_UI: UiState = {
   playback: null,
   noEpisodeReason: null,
   replayedAtMs: null,
-  isLoadRunning: false,
+  isDemoLoadRunning: false,
 };

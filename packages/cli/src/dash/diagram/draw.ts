@@ -43,7 +43,7 @@ export function diagramLines(
   }
   if (layout.client !== null) drawClient(canvas, layout.client);
   drawPartitionSides(canvas, scene, layout);
-  const lines = drawLinks(canvas, scene, layout);
+  const linkLines = drawLinks(canvas, scene, layout);
   const arrows = scene.messages.flatMap((message) => arrowFor(message, layout));
   for (const { path } of arrows) drawPath(canvas, path, "dotted", "frame");
   const reservedCells = arrows.flatMap(({ path }) => path.map(cellAt));
@@ -54,7 +54,7 @@ export function diagramLines(
   // frames.
   for (const arrow of arrows) labelArrow(canvas, arrow, reservedCells);
   for (const arrow of arrows) drawArrow(canvas, arrow);
-  labelLinks(canvas, lines);
+  labelLinks(canvas, linkLines);
   return canvas.lines(paint);
 }
 
@@ -69,10 +69,10 @@ function cellsAboveAndBelow({ x, y, width }: Rect): Point[] {
 /** Draws a heading above each side of a network partition, and a vertical line between the sides. */
 function drawPartitionSides(canvas: Canvas, scene: Scene, { regions }: Layout): void {
   if (regions.length === 0) return drawPartitionSummary(canvas, scene.partitionSides);
-  for (const [at, { x, width, side }] of regions.entries()) {
-    const previousRegion = regions[at - 1];
+  for (const [index, { x, width, side }] of regions.entries()) {
+    const previousRegion = regions[index - 1];
     if (previousRegion !== undefined) {
-      drawWall(canvas, Math.floor((previousRegion.x + previousRegion.width + x) / 2));
+      drawDivider(canvas, Math.floor((previousRegion.x + previousRegion.width + x) / 2));
     }
     if (side === null) continue;
     const headingsLongestFirst = side.hasQuorum
@@ -84,7 +84,7 @@ function drawPartitionSides(canvas: Canvas, scene: Scene, { regions }: Layout): 
   }
 }
 
-function drawWall(canvas: Canvas, x: number): void {
+function drawDivider(canvas: Canvas, x: number): void {
   for (let y = 0; y < canvas.height; y++) {
     if (canvas.isFree({ x, y }, 1)) canvas.write({ x, y }, "╏", "bad");
   }
@@ -154,16 +154,16 @@ function labelArrow(
   const prefix = message.verdict === "lost" ? "lost: " : "";
   const short = prefix + (message.shortLabel ?? message.label);
   const attempts = [
-    { text: prefix + message.label, reach: LABEL_DISTANCE_MAX },
+    { text: prefix + message.label, maxDistance: LABEL_DISTANCE_MAX },
     ...[canvas.width - 2, 24, 14, 8].map((width) => ({
       text: shortenLabel(short, width),
-      reach: Infinity,
+      maxDistance: Infinity,
     })),
   ];
-  for (const { text, reach } of attempts) {
+  for (const { text, maxDistance } of attempts) {
     const spot = nearestSpot(
       canvas,
-      { ...middle, maxDistance: reach },
+      { ...middle, maxDistance: maxDistance },
       toTerminalCells(text).length + 2,
       reservedCells,
     );
@@ -175,18 +175,18 @@ function labelArrow(
 
 /**
  * Finds the free position closest to `anchor` for a label that is `length` cells wide. The label
- * must not cover any of `arrowCells`.
+ * must not cover any of `reservedCells`.
  */
 function nearestSpot(
   canvas: Canvas,
   anchor: Point & { readonly maxDistance: number },
   length: number,
-  arrowCells: readonly Point[],
+  reservedCells: readonly Point[],
 ): Point | null {
   let best: Point | null = null;
   let bestDistance = anchor.maxDistance;
   for (let y = 0; y < canvas.height; y++) {
-    const arrowCellsInRow = arrowCells.filter((cell) => cell.y === y);
+    const reservedCellsInRow = reservedCells.filter((cell) => cell.y === y);
     for (let x = 0; x + length <= canvas.width; x++) {
       const horizontalGap = Math.max(0, x - anchor.x, anchor.x - (x + length - 1));
       const offsetFromAnchor = Math.abs(x + length / 2 - anchor.x);
@@ -197,7 +197,7 @@ function nearestSpot(
         offsetFromAnchor / 8 +
         fromCanvasCentre / 100;
       if (distance >= bestDistance || !canvas.isFree({ x, y }, length)) continue;
-      if (arrowCellsInRow.some((cell) => cell.x >= x && cell.x < x + length)) continue;
+      if (reservedCellsInRow.some((cell) => cell.x >= x && cell.x < x + length)) continue;
       [best, bestDistance] = [{ x, y }, distance];
     }
   }

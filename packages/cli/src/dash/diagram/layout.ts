@@ -56,7 +56,7 @@ const SMALLER_BOX_TRIES_MAX = 2;
 /** In the animated view, the rows left between two boxes, so that a message can be seen to travel. */
 const ANIMATED_GAP_ROWS = 4;
 const CLIENT_WIDTH = 10;
-/** The number of segments with which `spacedEvenly` approximates the ring's outline. */
+/** The number of segments with which `evenlySpacedRingPoints` approximates the ring's outline. */
 const CURVE_SAMPLES = 240;
 
 /**
@@ -148,7 +148,7 @@ function layOutWithBoxSize(
   };
   if (!scene.hasClient) return layout;
   if (scene.isAnimated === true) {
-    const region = regions[groups.findIndex((group) => servesClient(group, scene))] ?? area;
+    const region = regions[groups.findIndex((group) => hasClientMessages(group, scene))] ?? area;
     return { ...layout, client: placeClientInMiddle(region, [...boxes.values()]) };
   }
   const leader = boxes.get(scene.nodes.find(({ role }) => role === "leader")?.id ?? "");
@@ -156,7 +156,7 @@ function layOutWithBoxSize(
   return client === null ? null : { ...layout, client };
 }
 
-function servesClient({ ids }: Group, { messages }: Scene): boolean {
+function hasClientMessages({ ids }: Group, { messages }: Scene): boolean {
   return messages.some(
     ({ from, to }) => (from === null || to === null) && ids.includes(from ?? to ?? ""),
   );
@@ -246,8 +246,8 @@ function* candidateArrangements(count: number, extent: Point, box: BoxSize): Gen
     Array.from({ length: count }, (_, at) => pointOnRing(turn + at / count, 1));
   if (count === 2) yield polygon(-0.25);
   yield polygon(0);
-  yield spacedEvenly(count, extent, box, 0);
-  yield spacedEvenly(count, extent, box, 0.5);
+  yield evenlySpacedRingPoints(count, extent, box, 0);
+  yield evenlySpacedRingPoints(count, extent, box, 0.5);
   if (count === 3) yield polygon(-1 / 12);
 }
 
@@ -265,7 +265,12 @@ function pointOnRing(turn: number, roundness: number): Point {
  * Evenly spaced points on a rounded square. Horizontal distance is measured in box widths and
  * vertical distance in box heights, both including the gap.
  */
-function spacedEvenly(count: number, extent: Point, box: BoxSize, offset: number): Point[] {
+function evenlySpacedRingPoints(
+  count: number,
+  extent: Point,
+  box: BoxSize,
+  offset: number,
+): Point[] {
   const curve = Array.from({ length: CURVE_SAMPLES + 1 }, (_, at) =>
     pointOnRing(at / CURVE_SAMPLES, 0.7),
   );

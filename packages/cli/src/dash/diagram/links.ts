@@ -46,10 +46,10 @@ export interface Line extends LineStyle {
   readonly to: Rect;
 }
 
-const DRAW_RANKS = { idle: 0, traffic: 1, vote: 2, impaired: 3, cut: 4, oneWayCut: 5 } as const;
+const Z_INDEXES = { idle: 0, traffic: 1, vote: 2, impaired: 3, cut: 4, oneWayCut: 5 } as const;
 
 const IDLE_STYLE: LineStyle = {
-  zIndex: DRAW_RANKS.idle,
+  zIndex: Z_INDEXES.idle,
   stroke: "dotted",
   tone: "frame",
   labels: [],
@@ -84,7 +84,7 @@ export function labelLinks(canvas: Canvas, lines: readonly Line[]): void {
   for (const { path, to, labels, tone, arrowTarget, zIndex } of lines.toReversed()) {
     const labelPositions = [
       ...labelPositionsOn(path),
-      ...(zIndex >= DRAW_RANKS.impaired ? labelPositionsBeside(path) : []),
+      ...(zIndex >= Z_INDEXES.impaired ? labelPositionsBeside(path) : []),
     ];
     // Draw the arrowhead first, so that the label cannot take its cell.
     if (arrowTarget !== undefined) drawGlyph(canvas, cellAlong(path, 1), arrowInto(path, to), tone);
@@ -109,7 +109,7 @@ function styleOf(pair: NodePair, scene: Scene, { regions, boxes }: Layout): Line
     // Draw no line between two sides of a partition: the divider between them represents all their
     // cut links.
     if (regionOf(a) !== regionOf(b)) return null;
-    return { zIndex: DRAW_RANKS.cut, stroke: "dotted", tone: "bad", labels: ["✗ cut", "✗"] };
+    return { zIndex: Z_INDEXES.cut, stroke: "dotted", tone: "bad", labels: ["✗ cut", "✗"] };
   }
   const boxHeight = boxes.get(a.id)?.height ?? 0;
   return (
@@ -141,7 +141,7 @@ function faultStyle({ a, b, forward, back }: NodePair): LineStyle | null {
     const labels = [`✗ ${direction} cut`, `✗${direction}`, "✗"];
     // The arrowhead shows the direction that still works.
     return {
-      zIndex: DRAW_RANKS.oneWayCut,
+      zIndex: Z_INDEXES.oneWayCut,
       stroke: "dashed",
       tone: "bad",
       arrowTarget: cut === forward ? a : b,
@@ -151,7 +151,7 @@ function faultStyle({ a, b, forward, back }: NodePair): LineStyle | null {
   if (links.some(({ state }) => state === "down")) {
     const areBothResponsive = [a, b].every(({ role }) => role !== "unknown" && role !== "paused");
     return areBothResponsive
-      ? { zIndex: DRAW_RANKS.cut, stroke: "dotted", tone: "bad", labels: ["no link", "✗"] }
+      ? { zIndex: Z_INDEXES.cut, stroke: "dotted", tone: "bad", labels: ["no link", "✗"] }
       : IDLE_STYLE;
   }
   const impairedLinks = links.filter((link) => describeImpairment(link, "") !== "");
@@ -167,7 +167,7 @@ function faultStyle({ a, b, forward, back }: NodePair): LineStyle | null {
           .map((link) => `→${link.to} ${describeImpairment(link, lossSuffix)}`)
           .join(" ");
   return {
-    zIndex: DRAW_RANKS.impaired,
+    zIndex: Z_INDEXES.impaired,
     stroke: impairedLinks.some(({ lossRate }) => lossRate > 0) ? "dashed" : "solid",
     tone: "warning",
     ...(forward?.isReplicating === true ? { arrowTarget: b } : {}),
@@ -190,7 +190,7 @@ function voteStyle({ a, b }: NodePair): LineStyle | null {
   );
   if (candidate === undefined) return null;
   const labels = [candidate.role === "preCandidate" ? "pre-vote" : "vote", "■"];
-  return { zIndex: DRAW_RANKS.vote, stroke: "solid", tone: "good", arrowTarget: candidate, labels };
+  return { zIndex: Z_INDEXES.vote, stroke: "solid", tone: "good", arrowTarget: candidate, labels };
 }
 
 function trafficStyle({ a, b, forward, back }: NodePair, boxHeight: number): LineStyle | null {
@@ -198,17 +198,17 @@ function trafficStyle({ a, b, forward, back }: NodePair, boxHeight: number): Lin
     [forward, back].find((one) => one?.isReplicating === true) ??
     (rateOf(forward) >= rateOf(back) ? forward : back);
   if (link === undefined || (link.isReplicating !== true && rateOf(link) === 0)) return null;
-  const [sender, towards] = link === forward ? [a, b] : [b, a];
+  const [sender, receiver] = link === forward ? [a, b] : [b, a];
   const stroke = rateOf(link) >= BUSY_MESSAGES_PER_SECOND ? "thick" : "solid";
   if (link.isReplicating !== true) {
-    return { zIndex: DRAW_RANKS.traffic, stroke, tone: "dim", labels: [] };
+    return { zIndex: Z_INDEXES.traffic, stroke, tone: "dim", labels: [] };
   }
   const tone = sender.role === "leader" ? "good" : "warning";
   return {
-    zIndex: DRAW_RANKS.traffic,
+    zIndex: Z_INDEXES.traffic,
     stroke,
     tone,
-    arrowTarget: towards,
+    arrowTarget: receiver,
     labels: trafficLabels(link, boxHeight),
   };
 }

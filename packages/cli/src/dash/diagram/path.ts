@@ -47,8 +47,10 @@ export type Stroke = "dotted" | "dashed" | "solid" | "thick";
 export function drawPath(canvas: Canvas, path: Path, stroke: Stroke, style: CellStyle): void {
   const { x: dx, y: dy } = directionOf(path);
   const isMostlyHorizontal = Math.abs(dx) > Math.abs(dy);
-  for (const [at, dot] of path.entries()) {
-    if ((stroke === "dotted" && at % 4 !== 0) || (stroke === "dashed" && at % 6 > 2)) continue;
+  for (const [dotIndex, dot] of path.entries()) {
+    if ((stroke === "dotted" && dotIndex % 4 !== 0) || (stroke === "dashed" && dotIndex % 6 > 2)) {
+      continue;
+    }
     canvas.plot(dot, style);
     if (stroke !== "thick") continue;
     canvas.plot(

@@ -100,8 +100,8 @@ export function tallyLineVariants({ nodes, jointConfig = null }: Scene): Span[][
   }
   const length = Math.max(0, ...nodeTallies.map(({ variants }) => variants.length));
   return Array.from({ length }, (_, variantIndex) =>
-    nodeTallies.flatMap(({ id, variants }, at) => {
-      const nodeLabel: Span[] = [[`${at === 0 ? "" : "   "}${id}: `, "bold"]];
+    nodeTallies.flatMap(({ id, variants }, nodeIndex) => {
+      const nodeLabel: Span[] = [[`${nodeIndex === 0 ? "" : "   "}${id}: `, "bold"]];
       return nodeLabel.concat(variants[variantIndex] ?? variants.at(-1) ?? []);
     }),
   );

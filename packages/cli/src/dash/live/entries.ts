@@ -14,21 +14,21 @@ function toSceneEntry(
   commitIndex = 0,
   lastApplied = 0,
 ): SceneEntry {
-  const stored = {
+  const entryState = {
     index,
     term,
     isCommitted: index <= commitIndex,
     isApplied: index <= lastApplied,
   };
   if (kind === "command") {
-    return sceneEntry(stored, (...indexAndTerm) => entryAt(...indexAndTerm, nodeId));
+    return sceneEntry(entryState, (...indexAndTerm) => entryAt(...indexAndTerm, nodeId));
   }
   return {
     index,
     term,
     kind,
     commandText: null,
-    stage: stored.isCommitted ? "committed" : "stored",
+    stage: entryState.isCommitted ? "committed" : "stored",
   };
 }
 

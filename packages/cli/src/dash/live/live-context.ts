@@ -18,7 +18,7 @@ const RECENT_WINDOW_IN_MESSAGE_DELAYS = 12;
 export interface LiveContext extends Activity, ObservedFacts {
   /** The events that are recent enough to narrate. */
   readonly recentEvents: readonly LiveEvent[];
-  readonly stateByNode: ReadonlyMap<NodeId, LiveEvent>;
+  readonly latestEventByNode: ReadonlyMap<NodeId, LiveEvent>;
   readonly runningNodes: readonly LiveEvent[];
   /** The leaders that are running, highest term first. */
   readonly leaders: readonly LiveEvent[];
@@ -32,15 +32,17 @@ export interface LiveContext extends Activity, ObservedFacts {
 export function createLiveContext(activity: Activity, observed: ObservedFacts): LiveContext {
   const { nowMs, nodes } = observed;
   const events = activity.events.filter(({ atMs }) => atMs <= nowMs);
-  const stateByNode = new Map<NodeId, LiveEvent>();
-  for (const event of events) stateByNode.set(event.nodeId, event);
+  const latestEventByNode = new Map<NodeId, LiveEvent>();
+  for (const event of events) latestEventByNode.set(event.nodeId, event);
   const runningNodes = nodes.flatMap(({ id, unavailableReason }) =>
-    unavailableReason === null ? (stateByNode.get(id) ?? []) : [],
+    unavailableReason === null ? (latestEventByNode.get(id) ?? []) : [],
   );
   const leaders = runningNodes
     .filter(({ after }) => after.role === "leader")
     .toSorted((one, other) => other.after.term - one.after.term);
-  const [mostUpToDateNode] = (runningNodes.length > 0 ? runningNodes : [...stateByNode.values()])
+  const [mostUpToDateNode] = (
+    runningNodes.length > 0 ? runningNodes : [...latestEventByNode.values()]
+  )
     .filter(({ configuration }) => configuration.voters.length > 0)
     .toSorted((a, b) => b.after.lastIndex - a.after.lastIndex)
     .toSorted((a, b) => lastLogTermOf(b) - lastLogTermOf(a));
@@ -51,7 +53,7 @@ export function createLiveContext(activity: Activity, observed: ObservedFacts): 
     recentEvents: events.filter(
       (event) => isRecent(event.atMs, observed) && !isIdleHeartbeat(event),
     ),
-    stateByNode,
+    latestEventByNode,
     runningNodes,
     leaders,
     configuration: (leaders[0] ?? mostUpToDateNode)?.configuration ?? null,
@@ -89,7 +91,7 @@ export function hasEntry({ detail }: LiveEvent, { index, term }: EntryId): boole
 }
 
 /** The nodes that a leader knows to have stored its entry `index`. */
-export function knownHoldersOf({ nodeId, detail }: LiveEvent, index: number): NodeId[] {
+export function nodesKnownToStore({ nodeId, detail }: LiveEvent, index: number): NodeId[] {
   const { peers = [], durableIndex = 0 } = detail ?? {};
   const replicas = [{ id: nodeId, matchIndex: durableIndex }, ...peers];
   return replicas.filter(({ matchIndex }) => matchIndex >= index).map(({ id }) => id);

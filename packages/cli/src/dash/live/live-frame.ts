@@ -36,10 +36,10 @@ export function buildLiveFrame(activity: Activity, observed: ObservedFacts): Liv
  * ignored, because they would change the layout for no visible reason.
  */
 function needsLogs(context: LiveContext): boolean {
-  const { stateByNode, runningNodes, recentEvents } = context;
+  const { latestEventByNode, runningNodes, recentEvents } = context;
   const minCommitIndex = Math.min(...runningNodes.map(({ after }) => after.commitIndex));
   const entries = [
-    ...[...stateByNode.values()].flatMap((event) =>
+    ...[...latestEventByNode.values()].flatMap((event) =>
       entriesBetween(event, Math.min(minCommitIndex, event.after.commitIndex)),
     ),
     ...recentEvents.flatMap((event) =>

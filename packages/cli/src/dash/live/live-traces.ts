@@ -37,7 +37,7 @@ export class LiveTraces {
   readonly #nowMs: () => number;
   readonly #pollStateByAddress = new Map<string, PollState>();
   /** For each node, when the last successful read of its trace began. */
-  readonly #readUntilMs = new Map<NodeId, number>();
+  readonly #lastReadStartMsByNode = new Map<NodeId, number>();
   #tailer: TraceTailer;
   /**
    * The last `ClusterState.generation` seen. A change means that the cluster may have been deleted
@@ -99,7 +99,7 @@ export class LiveTraces {
       events,
       entryAt,
       missingMessagesNotice,
-      traceReadUntilMs: this.#readUntilMs,
+      traceReadUntilMs: this.#lastReadStartMsByNode,
     };
     return buildLiveFrame(activity, observedFacts(view, selectedId));
   }
@@ -114,7 +114,7 @@ export class LiveTraces {
     pollState.nextReadMs = Infinity;
     try {
       await this.#tailer.read(nodeId, this.#inspectorFor(address));
-      this.#readUntilMs.set(nodeId, startMs);
+      this.#lastReadStartMsByNode.set(nodeId, startMs);
       pollState.bootIds.add(bootId);
       pollState.problem = null;
       pollState.nextReadMs = 0;

@@ -11,7 +11,7 @@ import { readIndexConfirmers, isClientRead, type LiveContext } from "./live-cont
  */
 type Labels = Pick<SceneMessage, "label" | "shortLabel" | "isRoutine">;
 
-function nonRoutineLabels(label: string, shortLabel = label): Labels {
+function prominentLabels(label: string, shortLabel = label): Labels {
   return { label, shortLabel, isRoutine: false };
 }
 
@@ -27,34 +27,34 @@ export function messageLabels(event: TraceEvent<MessageFact>, context: LiveConte
       return message.success ? successLabels(message, event, context) : rejectionLabels(message);
     case "RequestVoteReply":
       return message.voteGranted
-        ? nonRoutineLabels("vote granted", "vote")
-        : nonRoutineLabels("vote refused", "no vote");
+        ? prominentLabels("vote granted", "vote")
+        : prominentLabels("vote refused", "no vote");
     case "PreVoteReply":
       return message.voteGranted
-        ? nonRoutineLabels("pre-vote granted", "pre-vote")
-        : nonRoutineLabels("pre-vote refused", "no pre-vote");
+        ? prominentLabels("pre-vote granted", "pre-vote")
+        : prominentLabels("pre-vote refused", "no pre-vote");
     case "InstallSnapshot":
       return snapshotChunkLabels(message);
     case "InstallSnapshotReply":
       if (message.lastIncludedIndex === 0) {
-        return nonRoutineLabels(`rejected: term is ${message.term}`, "rejected");
+        return prominentLabels(`rejected: term is ${message.term}`, "rejected");
       }
       return message.installed
-        ? nonRoutineLabels(`has 1-${message.lastIncludedIndex}`)
-        : nonRoutineLabels("next chunk");
+        ? prominentLabels(`has 1-${message.lastIncludedIndex}`)
+        : prominentLabels("next chunk");
     case "ReadIndexReply":
-      return nonRoutineLabels(
+      return prominentLabels(
         message.readIndex === null ? "read refused" : `read at ${message.readIndex}`,
       );
     default:
-      return nonRoutineLabels(message.type);
+      return prominentLabels(message.type);
   }
 }
 
 function snapshotChunkLabels({ lastIncludedIndex, offset, done }: InstallSnapshot): Labels {
   const chunk = done ? "last chunk" : "chunk";
   const part = offset === 0 && done ? `1-${lastIncludedIndex}` : chunk;
-  return nonRoutineLabels(`InstallSnapshot ${part}`, "snapshot");
+  return prominentLabels(`InstallSnapshot ${part}`, "snapshot");
 }
 
 function appendLabels(
@@ -66,7 +66,11 @@ function appendLabels(
   if (lastIndex === prevLogIndex) return heartbeatLabels(message, event, context);
   if (lastIndex > prevLogIndex + 1) {
     const range = `${prevLogIndex + 1}-${lastIndex}`;
-    const isRoutine = isBookkeeping(entriesBetween(event, prevLogIndex, lastIndex), term, context);
+    const isRoutine = areAllInternalEntries(
+      entriesBetween(event, prevLogIndex, lastIndex),
+      term,
+      context,
+    );
     return { label: `AppendEntries ${range}`, shortLabel: `entries ${range}`, isRoutine };
   }
   // The entry is looked up in this node's log, so check the entry's term too. A node that rejected
@@ -76,7 +80,7 @@ function appendLabels(
   );
   const [{ name } = { name: sentEntries[0]?.kind === "noop" ? "no-op" : null }] =
     userVisibleEntries(sentEntries, context);
-  if (name !== null) return nonRoutineLabels(`AppendEntries ${name.replace(/^entry /u, "")}`, name);
+  if (name !== null) return prominentLabels(`AppendEntries ${name.replace(/^entry /u, "")}`, name);
   return {
     label: `AppendEntries ${lastIndex}`,
     shortLabel: `entry ${lastIndex}`,
@@ -92,7 +96,7 @@ function heartbeatLabels(
   const { previousMessage, detail, fact } = event;
   if (fact.kind === "send" && previousMessage?.type === "AppendEntries") {
     if (message.round > previousMessage.round && readIndexConfirmers(detail, context) !== null) {
-      return nonRoutineLabels("heartbeat: still leader?", "still leader?");
+      return prominentLabels("heartbeat: still leader?", "still leader?");
     }
     const lastNewlyCommitted = userVisibleEntries(
       entriesBetween(event, previousMessage.leaderCommit, message.leaderCommit),
@@ -101,7 +105,7 @@ function heartbeatLabels(
     if (lastNewlyCommitted !== undefined) {
       const isWriteAtCommitIndex =
         lastNewlyCommitted.isWrite && lastNewlyCommitted.index === message.leaderCommit;
-      return nonRoutineLabels(
+      return prominentLabels(
         `commit ${isWriteAtCommitIndex ? lastNewlyCommitted.name : `up to ${message.leaderCommit}`}`,
         "commit",
       );
@@ -117,15 +121,15 @@ function successLabels(
 ): Labels {
   const { prevLogIndex, matchIndex, round } = reply;
   const stored = entriesBetween(event, prevLogIndex, matchIndex);
-  if (stored.length > 0 && !isBookkeeping(stored, reply.term, context)) {
-    return nonRoutineLabels(`stored up to ${matchIndex}`, `stored ${matchIndex}`);
+  if (stored.length > 0 && !areAllInternalEntries(stored, reply.term, context)) {
+    return prominentLabels(`stored up to ${matchIndex}`, `stored ${matchIndex}`);
   }
   const { previousMessage } = event;
-  const confirmsReadRound =
+  const confirmsLeadershipForRead =
     previousMessage?.type === reply.type &&
     round > previousMessage.round &&
-    isReadRound(reply, context);
-  if (confirmsReadRound) return nonRoutineLabels("confirmed");
+    answersHeartbeatForRead(reply, context);
+  if (confirmsLeadershipForRead) return prominentLabels("confirmed");
   const latestPeerEvent = context.events.findLast(
     ({ nodeId, atMs }) => nodeId === event.fact.peer && atMs <= event.atMs,
   );
@@ -140,7 +144,7 @@ function successLabels(
  * Whether all entries are from `term` and were written by the cluster for its own maintenance.
  * Users' writes, membership changes and a new leader's no-op do not count as maintenance.
  */
-function isBookkeeping(
+function areAllInternalEntries(
   entries: readonly LoggedEntry[],
   term: number,
   context: LiveContext,
@@ -153,7 +157,10 @@ function isBookkeeping(
 }
 
 /** Whether the reply answers a round of heartbeats that a client's read was waiting for. */
-function isReadRound({ term, round }: AppendEntriesReply, context: LiveContext): boolean {
+function answersHeartbeatForRead(
+  { term, round }: AppendEntriesReply,
+  context: LiveContext,
+): boolean {
   return context.recentEvents.some(
     ({ fact, detail }) =>
       fact.kind === "send" &&
@@ -170,10 +177,10 @@ function rejectionLabels({
   conflictIndex,
   conflictTerm,
 }: AppendEntriesReply): Labels {
-  if (conflictIndex === 0) return nonRoutineLabels(`rejected: term is ${term}`, "rejected");
+  if (conflictIndex === 0) return prominentLabels(`rejected: term is ${term}`, "rejected");
   const reason =
     conflictTerm === null
       ? `log ends at ${conflictIndex - 1}`
       : `${prevLogIndex} is of term ${conflictTerm}`;
-  return nonRoutineLabels(`rejected: ${reason}`, "rejected");
+  return prominentLabels(`rejected: ${reason}`, "rejected");
 }

@@ -133,7 +133,7 @@ function unconfirmedArrow(
   tripMs: number,
   context: LiveContext,
 ): SceneMessage | null {
-  const { nowMs, messageDelayMs, traceReadUntilMs, stateByNode } = context;
+  const { nowMs, messageDelayMs, traceReadUntilMs, latestEventByNode } = context;
   const arrow = arrowOf(
     sendEvent,
     Math.min(UNCONFIRMED_MAX_PROGRESS, (nowMs - sendEvent.atMs) / tripMs),
@@ -142,7 +142,7 @@ function unconfirmedArrow(
   const dueMs = sendEvent.atMs + tripMs + (DURATION_FACTORS.overdue - 1) * messageDelayMs;
   if (nowMs < dueMs) return arrow;
   if (
-    !stateByNode.has(arrow.to ?? "") ||
+    !latestEventByNode.has(arrow.to ?? "") ||
     (traceReadUntilMs?.get(sendEvent.fact.peer) ?? nowMs) < dueMs
   ) {
     return null;

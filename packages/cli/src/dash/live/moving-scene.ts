@@ -55,12 +55,12 @@ export function animatedScene(context: LiveContext): Scene {
 
 function toSceneNode(node: ObservedNode, context: LiveContext): SceneNode {
   const { id, unavailableReason, nodeFromStatus } = node;
-  const { stateByNode, configuration, selectedId } = context;
-  const state = stateByNode.get(id)?.after ?? nodeFromStatus ?? UNKNOWN_RAFT_STATE;
+  const { latestEventByNode, configuration, selectedId } = context;
+  const state = latestEventByNode.get(id)?.after ?? nodeFromStatus ?? UNKNOWN_RAFT_STATE;
   const { term, lastIndex, commitIndex } = state;
   const role =
     unavailableReason ??
-    (state.role === "leader" && hasLaterTermHadLeader(term, context)
+    (state.role === "leader" && isLeaderKnownInLaterTerm(term, context)
       ? "deposedLeader"
       : state.role);
   const { votedFor, votes } = unavailableReason === null ? state : UNKNOWN_RAFT_STATE;
@@ -86,8 +86,11 @@ function toSceneNode(node: ObservedNode, context: LiveContext): SceneNode {
 }
 
 /** Whether any node's state or log shows that a leader was elected in a term after `term`. */
-function hasLaterTermHadLeader(term: number | null, { stateByNode }: LiveContext): boolean {
-  return [...stateByNode.values()].some(({ after, detail }) => {
+function isLeaderKnownInLaterTerm(
+  term: number | null,
+  { latestEventByNode }: LiveContext,
+): boolean {
+  return [...latestEventByNode.values()].some(({ after, detail }) => {
     const knowsLeader =
       after.role === "leader" ||
       (after.role === "follower" && typeof detail?.leaderId === "string");
@@ -127,7 +130,7 @@ function nodeInternals(
   context: LiveContext,
 ): NodeInternals {
   const { id, unavailableReason, timer = null, logFromStatus = NO_LOG } = node;
-  const state = context.stateByNode.get(id);
+  const state = context.latestEventByNode.get(id);
   const logTail = state?.detail ?? logFromStatus;
   // One input to the Raft core can produce several trace events. `state.after` is the state after
   // the event being shown, but `state.detail` has the log after the last of those events. Drop the

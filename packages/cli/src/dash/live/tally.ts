@@ -6,7 +6,7 @@ import { entriesBetween, entriesCommittedIn, userVisibleEntries } from "./entrie
 import {
   readIndexConfirmers,
   countVoters,
-  knownHoldersOf,
+  nodesKnownToStore,
   type LiveContext,
 } from "./live-context.ts";
 
@@ -98,7 +98,7 @@ function replicasTally(latestEvent: LiveEvent, index: number): Tally {
   return {
     counted: "copies",
     index,
-    ...countVoters(latestEvent.configuration, knownHoldersOf(latestEvent, index)),
+    ...countVoters(latestEvent.configuration, nodesKnownToStore(latestEvent, index)),
   };
 }
 

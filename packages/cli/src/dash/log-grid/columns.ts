@@ -34,7 +34,7 @@ interface Style {
  * follower's nextIndex.
  */
 const TRAILING_WIDTH = 2;
-const FOLDED_COLUMN_WIDTH = 2;
+const ELLIPSIS_COLUMN_WIDTH = 2;
 const SNAPSHOT_LABEL_WIDTH = "snapshot".length;
 
 /** A grid narrower than this shows only the entries' terms. */
@@ -60,10 +60,10 @@ export function latestColumns(
   for (let to = Math.ceil(lastIndex / step) * step; to > 0; to -= step) {
     const column = columnAt(logs, to - step + 1, to, { detail, isPadded: false });
     spareWidth -= column.width + 1;
-    if (spareWidth < (column.from > 1 ? FOLDED_COLUMN_WIDTH : 0)) break;
+    if (spareWidth < (column.from > 1 ? ELLIPSIS_COLUMN_WIDTH : 0)) break;
     columns.unshift(column);
   }
-  return withFoldedColumns(logs, columns);
+  return withEllipsisColumns(logs, columns);
 }
 
 /**
@@ -84,7 +84,7 @@ export function mostRelevantColumns(logs: readonly GridLog[], width: number): Co
   };
   for (const detail of ["all", "commands"] as const) {
     const allColumns = ranked.map((index) => buildColumn(index, { detail, isPadded: true }));
-    if (widthWithFolds(allColumns) <= width) return withFoldedColumns(logs, allColumns);
+    if (widthWithEllipses(allColumns) <= width) return withEllipsisColumns(logs, allColumns);
   }
   const chosen: Column[] = [];
   for (const index of ranked) {
@@ -96,14 +96,14 @@ export function mostRelevantColumns(logs: readonly GridLog[], width: number): Co
       : ["commands"];
     const fitting = details
       .map((detail) => buildColumn(index, { detail, isPadded: false }))
-      .find((column) => widthWithFolds([...chosen, column]) <= width);
+      .find((column) => widthWithEllipses([...chosen, column]) <= width);
     if (fitting !== undefined) chosen.push(fitting);
   }
   for (const [at, { to }] of chosen.entries()) {
     const detailedColumn = buildColumn(to, { detail: "all", isPadded: false });
-    if (widthWithFolds(chosen.with(at, detailedColumn)) <= width) chosen[at] = detailedColumn;
+    if (widthWithEllipses(chosen.with(at, detailedColumn)) <= width) chosen[at] = detailedColumn;
   }
-  return withFoldedColumns(logs, chosen);
+  return withEllipsisColumns(logs, chosen);
 }
 
 function isLastOrConflicting(log: GridLog, index: number): boolean {
@@ -133,14 +133,14 @@ function rankIndexes(logs: readonly GridLog[], width: number): number[] {
   const termOnlyIndexes = indexesMatching((_, { kind }) => kind === "bare");
   const noops = indexesMatching((_, { kind }) => kind === "noop");
   const conflicts = indexesMatching(isConflict);
-  const markedIndexes = storedIndexes.filter((index) =>
+  const indexesAtCommitOrNextMarks = storedIndexes.filter((index) =>
     logs.some((log) => log.nextIndex === index + 1 || log.commitIndex === index),
   );
   const groupsByPriority = [
     logAndSnapshotEnds,
     conflicts.slice(-1),
     commandIndexes.slice(0, 2),
-    markedIndexes,
+    indexesAtCommitOrNextMarks,
     conflicts,
     commandIndexes,
     termOnlyIndexes,
@@ -167,16 +167,16 @@ function columnAt(logs: readonly GridLog[], from: number, to: number, style: Sty
   return { from, to, isFolded: false, width: Math.max(headingWidth, ...widths), cells };
 }
 
-function widthWithFolds(columns: readonly Column[]): number {
+function widthWithEllipses(columns: readonly Column[]): number {
   const ends = new Set([0, ...columns.map(({ to }) => to)]);
   return (
     gridWidth(columns) +
-    FOLDED_COLUMN_WIDTH * columns.filter(({ from }) => !ends.has(from - 1)).length
+    ELLIPSIS_COLUMN_WIDTH * columns.filter(({ from }) => !ends.has(from - 1)).length
   );
 }
 
 /** Sorts the columns, and adds a "…" column for each run of indexes that is left out. */
-function withFoldedColumns(logs: readonly GridLog[], columns: readonly Column[]): Column[] {
+function withEllipsisColumns(logs: readonly GridLog[], columns: readonly Column[]): Column[] {
   return columns
     .toSorted((a, b) => a.from - b.from)
     .flatMap((column, at, sorted) => {
@@ -185,6 +185,6 @@ function withFoldedColumns(logs: readonly GridLog[], columns: readonly Column[])
       const cells = logs.map(({ lastIndex, snapshotIndex }) =>
         lastIndex < from || Math.min(to, lastIndex) <= snapshotIndex ? null : OMITTED_ENTRIES_CELL,
       );
-      return [{ from, to, isFolded: true, width: FOLDED_COLUMN_WIDTH - 1, cells }, column];
+      return [{ from, to, isFolded: true, width: ELLIPSIS_COLUMN_WIDTH - 1, cells }, column];
     });
 }

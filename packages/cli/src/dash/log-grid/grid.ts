@@ -94,8 +94,8 @@ export function drawGrid(
   for (const [row, borderXs] of linesPerLog === 1 ? [] : borderXsByRow.entries()) {
     const [above = [], below = []] =
       linesPerLog === 2 ? [borderXsByRow[row - 1], borderXsByRow[row + 1]] : [];
-    drawEdge(canvas, lineOfLog(row, linesPerLog) - 1, above, borderXs);
-    drawEdge(canvas, lineOfLog(row, linesPerLog) + 1, borderXs, below);
+    drawHorizontalBorder(canvas, lineOfLog(row, linesPerLog) - 1, above, borderXs);
+    drawHorizontalBorder(canvas, lineOfLog(row, linesPerLog) + 1, borderXs, below);
   }
   return legendSymbols;
 }
@@ -177,7 +177,7 @@ function nextIndexMarkX(
  * Draws a horizontal border on line `y`, with a junction character wherever it meets a vertical
  * border from above or below.
  */
-function drawEdge(
+function drawHorizontalBorder(
   canvas: Canvas,
   y: number,
   borderXsAbove: readonly number[],
@@ -189,8 +189,8 @@ function drawEdge(
   ];
   let text = "";
   for (let x = first; x <= last; x++) {
-    const joints = x === first ? "─└┌├" : x === last ? "─┘┐┤" : "─┴┬┼";
-    text += joints.charAt(
+    const junctionCharacters = x === first ? "─└┌├" : x === last ? "─┘┐┤" : "─┴┬┼";
+    text += junctionCharacters.charAt(
       Number(borderXsAbove.includes(x)) + 2 * Number(borderXsBelow.includes(x)),
     );
   }

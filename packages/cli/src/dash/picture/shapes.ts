@@ -32,7 +32,7 @@ export interface Shape {
  * Characters whose repetitions, such as `────`, are drawn as one shape. In the path data, `W`
  * stands for the total width.
  */
-const RUN_SHAPES: Readonly<Record<string, readonly [Pen, string]>> = {
+const REPEATABLE_SHAPES: Readonly<Record<string, readonly [Pen, string]>> = {
   "─": ["light", "m0 8hW"],
   "━": ["heavy", "m0 8hW"],
   "═": ["light", "m0 6hWm-W 4hW"],
@@ -84,14 +84,14 @@ const SINGLE_CELL_SHAPES: Readonly<Record<string, readonly [Pen, string]>> = {
 /** The source of a regular expression for one piece of text that {@link shapeOf} can draw. */
 export const SHAPE_PATTERN: string = [
   String.raw`[\u2800-\u28FF]+`,
-  ...Object.keys(RUN_SHAPES).map((glyph) => `${glyph}+`),
+  ...Object.keys(REPEATABLE_SHAPES).map((glyph) => `${glyph}+`),
   `[${Object.keys(SINGLE_CELL_SHAPES).join("")}]`,
 ].join("|");
 
 /** The shape of a piece that matches {@link SHAPE_PATTERN}; null for other text. */
 export function shapeOf(piece: string): Shape | null {
   if (/^[\u2800-\u28FF]+$/u.test(piece)) return { pen: "dots", data: braillePathData(piece) };
-  const [pen, data] = RUN_SHAPES[piece.charAt(0)] ?? SINGLE_CELL_SHAPES[piece] ?? [];
+  const [pen, data] = REPEATABLE_SHAPES[piece.charAt(0)] ?? SINGLE_CELL_SHAPES[piece] ?? [];
   if (pen === undefined || data === undefined) return null;
   return { pen, data: data.replaceAll("W", String(piece.length * CELL_SIZE.width)) };
 }

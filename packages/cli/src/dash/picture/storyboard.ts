@@ -24,7 +24,7 @@ export interface StoryboardInput {
 }
 
 /** One frame of the animation before it is rendered: what it shows, and for how long. */
-interface Shot {
+interface FramePlan {
   readonly moment: ClusterMoment;
   readonly ui: Partial<UiState>;
   readonly durationMs: number;
@@ -73,7 +73,7 @@ export function storyboard(input: StoryboardInput): { frames: Frame[]; still: nu
     leaderlessMoment ?? rewindBuffer.moments[Math.max(0, rewindBuffer.indexAt(election.atMs))];
   const afterChapterStartMs = election.atMs + REAL_TIME_FRAME_MS;
   const chapters = Object.entries({
-    "before, in real time": realTimeShots(
+    "before, in real time": planRealTimeFrames(
       rewindBuffer,
       startMs - 1 - SHOWN_BEFORE_ELECTION_MS,
       startMs,
@@ -83,45 +83,45 @@ export function storyboard(input: StoryboardInput): { frames: Frame[]; still: nu
         ? []
         : [{ moment: leaderlessMoment, ui: {}, durationMs: NO_LEADER_FRAME_MS }],
     "the election, in slow motion":
-      electionMoment === undefined ? [] : slowMotionShots(input, electionMoment),
-    "after, in real time": realTimeShots(
+      electionMoment === undefined ? [] : planSlowMotionFrames(input, electionMoment),
+    "after, in real time": planRealTimeFrames(
       rewindBuffer,
       afterChapterStartMs,
       afterChapterStartMs + SHOWN_AFTER_ELECTION_MS,
     ),
-  }).filter(([, shots]) => shots.length > 0);
+  }).filter(([, plans]) => plans.length > 0);
   const titles = chapters.map(([title]) => title);
-  const shots = chapters.flatMap(([title, chapterShots]) =>
-    chapterShots.map((shot) => ({ ...shot, title })),
+  const plans = chapters.flatMap(([title, chapterPlans]) =>
+    chapterPlans.map((plan) => ({ ...plan, title })),
   );
-  const frames = shots.map((shot, at) => {
-    const caption = captionOf(titles, shot.title);
+  const frames = plans.map((plan, at) => {
+    const caption = captionOf(titles, plan.title);
     return {
-      lines: [...renderShot(input, shot), input.ascii ? toAscii(caption) : caption],
-      durationMs: shot.durationMs + (at === shots.length - 1 ? LAST_FRAME_EXTRA_MS : 0),
+      lines: [...renderPlannedFrame(input, plan), input.ascii ? toAscii(caption) : caption],
+      durationMs: plan.durationMs + (at === plans.length - 1 ? LAST_FRAME_EXTRA_MS : 0),
     };
   });
-  return { frames, still: stillShotIndex(election, shots) };
+  return { frames, still: stillFrameIndex(election, plans) };
 }
 
 /**
  * Plans evenly spaced frames from `fromMs` to `toMs`. Skips the times that the recording does not
  * cover.
  */
-function realTimeShots(rewindBuffer: RewindBuffer, fromMs: number, toMs: number): Shot[] {
+function planRealTimeFrames(rewindBuffer: RewindBuffer, fromMs: number, toMs: number): FramePlan[] {
   const endMs = Math.min(toMs, (rewindBuffer.moments.at(-1)?.atMs ?? 0) + REAL_TIME_FRAME_MS);
-  const shots: Shot[] = [];
+  const plans: FramePlan[] = [];
   for (let atMs = fromMs; atMs < endMs; atMs += REAL_TIME_FRAME_MS) {
     const moment = rewindBuffer.moments[rewindBuffer.indexAt(atMs)];
-    if (moment !== undefined) shots.push({ moment, ui: {}, durationMs: REAL_TIME_FRAME_MS });
+    if (moment !== undefined) plans.push({ moment, ui: {}, durationMs: REAL_TIME_FRAME_MS });
   }
-  return shots;
+  return plans;
 }
 
-function slowMotionShots(
+function planSlowMotionFrames(
   { election, rewindBuffer }: StoryboardInput,
   electionMoment: ClusterMoment,
-): Shot[] {
+): FramePlan[] {
   // The screen's header is drawn from recorded statuses. From the step that wins the election on,
   // use a status with the new leader, or the header would say "no leader" above a diagram that
   // shows one.
@@ -140,7 +140,7 @@ function slowMotionShots(
     election.nodes.reduce((text, id) => text.replaceAll(id, ""), sentence).replaceAll(/\d/gu, ""),
   );
   return election.steps.flatMap(({ message }, step) => {
-    const shot = (stepProgress: number, durationMs: number): Shot => ({
+    const planFrame = (stepProgress: number, durationMs: number): FramePlan => ({
       moment:
         winningStep >= 0 && step >= winningStep
           ? (electedMoment ?? electionMoment)
@@ -149,13 +149,15 @@ function slowMotionShots(
       durationMs,
     });
     const isRepeated = sentencePatterns.indexOf(sentencePatterns[step] ?? "") < step;
-    const messageShots =
+    const messagePlans =
       message === null
         ? []
-        : MESSAGE_ANIMATION.elapsed.map((progress) => shot(progress, MESSAGE_ANIMATION.frameMs));
+        : MESSAGE_ANIMATION.elapsed.map((progress) =>
+            planFrame(progress, MESSAGE_ANIMATION.frameMs),
+          );
     const remainingMs =
-      STEP_MS[isRepeated ? "repeated" : "novel"] - messageShots.length * MESSAGE_ANIMATION.frameMs;
-    return [...messageShots, shot(0.9, remainingMs)];
+      STEP_MS[isRepeated ? "repeated" : "novel"] - messagePlans.length * MESSAGE_ANIMATION.frameMs;
+    return [...messagePlans, planFrame(0.9, remainingMs)];
   });
 }
 
@@ -163,7 +165,7 @@ function slowMotionShots(
  * The index of the frame to use as the still image: the end of the last step in which a candidate
  * is collecting votes, or else the first frame.
  */
-function stillShotIndex({ steps }: Episode, shots: readonly Shot[]): number {
+function stillFrameIndex({ steps }: Episode, plans: readonly FramePlan[]): number {
   const step = steps.findLastIndex(
     ({ message, states }) =>
       message?.verdict === "granted" &&
@@ -171,23 +173,23 @@ function stillShotIndex({ steps }: Episode, shots: readonly Shot[]): number {
   );
   return Math.max(
     0,
-    shots.findLastIndex(({ ui }) => ui.playback?.step === step),
+    plans.findLastIndex(({ ui }) => ui.playback?.step === step),
   );
 }
 
 /** Renders the screen, leaving the last row free for the caption. */
-function renderShot(
+function renderPlannedFrame(
   { model, rewindBuffer, size, ascii }: StoryboardInput,
-  { moment, ui }: Shot,
+  { moment, ui }: FramePlan,
 ): string[] {
-  const shotModel: ScreenModel = {
+  const frameModel: ScreenModel = {
     ...model,
     view: selectView(moment.cluster, moment.atMs),
     ui: { ...model.ui, message: null, frozenMoment: moment, ...ui },
     rewindPosition: `${rewindBuffer.indexAt(moment.atMs) + 1}/${rewindBuffer.moments.length}`,
   };
   const rows = size.rows - 1;
-  const lines = frameLines(shotModel, { ...size, rows }, { colours: "256", ascii });
+  const lines = frameLines(frameModel, { ...size, rows }, { colours: "256", ascii });
   return Array.from({ length: rows }, (_, row) => lines[row] ?? "");
 }
 

@@ -41,7 +41,7 @@ export interface DrawingStyle {
 const TABLE_MIN_SCREEN_SIZE: ScreenSize = { columns: 60, rows: 15 };
 
 const PAGES = {
-  nodes: firstPage,
+  nodes: overviewPage,
   log: logPage,
   events: eventsPage,
   speed: speedPage,
@@ -88,7 +88,7 @@ function pageLines(model: ScreenModel, size: ScreenSize, paint: Paint): readonly
  * The page of the `nodes` tab. Shows the animated cluster diagram (`livePage`) if there is one.
  * Otherwise shows the table of nodes, or the failed connection attempts if no node is known.
  */
-function firstPage(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
+function overviewPage(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
   const { view } = model;
   if (hasLivePage(model)) return livePage(model, size, paint);
   const hasStatus = view.rows.some((row) => row.status !== null || row.localNode !== null);
@@ -101,7 +101,7 @@ function firstPage(model: ScreenModel, size: ScreenSize, paint: Paint): readonly
 function unreachablePage(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
   const { view } = model;
   const texts = [
-    ...view.connectionAttempts.map((link) => `✗ ${attemptText(link, view.nowMs)}`),
+    ...view.connectionAttempts.map((link) => `✗ ${connectionAttemptText(link, view.nowMs)}`),
     "",
     model.rewriteCommands("Is the cluster up? quorate up starts one; quorate ps -a lists them."),
   ];
@@ -114,7 +114,7 @@ function unreachablePage(model: ScreenModel, size: ScreenSize, paint: Paint): re
   ];
 }
 
-function attemptText(link: NodeLink, nowMs: number): string {
+function connectionAttemptText(link: NodeLink, nowMs: number): string {
   const retryMs = (link.retryAtMs ?? nowMs) - nowMs;
   const retry = retryMs > 0 ? `; retry in ${(retryMs / 1000).toFixed(1)} s` : "";
   return `${printable(link.address)}  ${printable(link.problem ?? "no reply yet")}${retry}`;
@@ -142,7 +142,7 @@ function smallScreen(model: ScreenModel, size: ScreenSize, paint: Paint): readon
 
 function header(model: ScreenModel, size: ScreenSize, paint: Paint): string {
   const scene = shownScene(model);
-  const facts = {
+  const headerFields = {
     state: scene === null ? undefined : clusterStateParts(scene),
     clusterName: model.clusterName,
     frozenAtMs: model.ui.frozenMoment?.atMs ?? null,
@@ -150,7 +150,7 @@ function header(model: ScreenModel, size: ScreenSize, paint: Paint): string {
     isReplay: model.permissions.isReplay === true,
     readOnly: model.permissions.readOnly && model.permissions.isReplay !== true,
   };
-  return headerLine(model.view, facts, size.columns, paint);
+  return headerLine(model.view, headerFields, size.columns, paint);
 }
 
 /**
@@ -161,8 +161,8 @@ function header(model: ScreenModel, size: ScreenSize, paint: Paint): string {
 function summaryLines(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
   const { view, rewriteCommands, ui } = model;
   const isTall = size.rows >= RESERVED_SUMMARY_MIN_ROWS;
-  const isFirstPage = ui.page === "nodes" && !["help", "partition", "slow"].includes(ui.mode);
-  if (!isTall && (!isFirstPage || hasLivePage(model))) return [];
+  const isOverviewPage = ui.page === "nodes" && !["help", "partition", "slow"].includes(ui.mode);
+  if (!isTall && (!isOverviewPage || hasLivePage(model))) return [];
   // Leave the summary empty during a slow-motion replay. The summary describes a single moment, so
   // it would contradict most of the replay's steps.
   if (ui.mode === "slow") return [""];
@@ -207,10 +207,10 @@ function bottomLines(model: ScreenModel, size: ScreenSize, paint: Paint): readon
 }
 
 function tabsLine({ mode, page }: UiState, columns: number, paint: Paint): string {
-  const tabs = TABS.map((tab, at) =>
+  const tabs = TABS.map((tab, tabIndex) =>
     tab === page
-      ? paint.tone("bold", `[${at + 1}:${tab}]`)
-      : paint.tone("accent", `${at + 1}`) + paint.tone("dim", `:${tab}`),
+      ? paint.tone("bold", `[${tabIndex + 1}:${tab}]`)
+      : paint.tone("accent", `${tabIndex + 1}`) + paint.tone("dim", `:${tab}`),
   );
   const tabNames = ` ${tabs.join("  ")} `;
   const labelled = paint.tone("dim", " Pages ") + tabNames;

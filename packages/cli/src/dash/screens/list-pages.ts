@@ -8,7 +8,7 @@ import {
   previewBytes as shownText,
 } from "../controls/lookups.ts";
 import { eventLines } from "../widgets/event-lines.ts";
-import { grid, noteLine, panel } from "../widgets/layout.ts";
+import { tableLines, noteLine, panel } from "../widgets/layout.ts";
 import { leaderTimeline } from "../widgets/leader-band.ts";
 import type { Paint } from "../text/paint.ts";
 import { contentsUnavailableReason } from "./log-page.ts";
@@ -57,7 +57,7 @@ export function keysPage(model: ScreenModel, size: ScreenSize, paint: Paint): re
     const lines = keys
       .slice(firstVisibleRow, firstVisibleRow + rows)
       .map(({ key, modRevision, version, value }) => [key, modRevision, version, value ?? "…"]);
-    const table = grid([["KEY", "REVISION", "VERSION", "VALUE"], ...lines], columns, paint);
+    const table = tableLines([["KEY", "REVISION", "VERSION", "VALUE"], ...lines], columns, paint);
     return [
       ...table.map((line, at) =>
         firstVisibleRow + at - 1 === selectedRow ? line.replace(" ", "▸") : line,
@@ -94,7 +94,7 @@ export function historyPage(model: ScreenModel, size: ScreenSize, paint: Paint):
           ? [`the history before revision ${compactRevision} is compacted`]
           : [];
     return [
-      ...grid([["REVISION", "TIME", "USER", "TYPE", "VALUE"], ...lines], columns, paint),
+      ...tableLines([["REVISION", "TIME", "USER", "TYPE", "VALUE"], ...lines], columns, paint),
       ...notes.map((text) => noteLine(text, columns)),
     ];
   });

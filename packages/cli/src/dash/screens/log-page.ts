@@ -1,5 +1,5 @@
 import type { DescribedEntry } from "@quorate/wire";
-import { FRAME_ROWS, grid, noteLine, panel } from "../widgets/layout.ts";
+import { FRAME_ROWS, tableLines, noteLine, panel } from "../widgets/layout.ts";
 import { logPanel } from "../widgets/log-panel.ts";
 import { entryTermAt } from "../log-grid/logs.ts";
 import type { Paint } from "../text/paint.ts";
@@ -109,7 +109,7 @@ function entryLines(model: ScreenModel, { columns, rows }: ScreenSize, paint: Pa
     nodesWithEntry(entry),
     entry.text,
   ]);
-  const table = grid(
+  const table = tableLines(
     [["INDEX", "TERM", "COMMITTED", "NODES", "CONTENTS"], ...lines],
     columns,
     paint,
@@ -153,7 +153,7 @@ export function comparePage(
   const tableRows = Math.min(rows, lines.length + 1 + FRAME_ROWS);
   return [
     ...panel(heading, { columns, rows: tableRows }, paint, (inner) =>
-      grid([["NODE", ...Object.keys(COMPARED_FIELDS)], ...lines], inner.columns, paint),
+      tableLines([["NODE", ...Object.keys(COMPARED_FIELDS)], ...lines], inner.columns, paint),
     ),
     ...panel(
       { title: `Events in between: ${eventsBetween.length}` },

@@ -2,10 +2,10 @@ import type { LiveFrame } from "../live/live-frame.ts";
 import type { Caption } from "../story/caption.ts";
 import type { Lookups } from "../controls/lookups.ts";
 import type { NodeRow } from "../../dash-state/select.ts";
-import type { KeyContext } from "../controls/cluster-actions.ts";
+import type { ShortcutContext } from "../controls/cluster-actions.ts";
 
 /** Everything that is needed to draw a frame. */
-export interface ScreenModel extends KeyContext {
+export interface ScreenModel extends ShortcutContext {
   /** The log entries, keys and key history that were fetched for the current page. */
   readonly lookups: Lookups;
   /** The current frame of the live animation. Present only for a cluster in slow mode (`up --slow`). */

@@ -1,7 +1,7 @@
 import { describeFault, type NodeStatus } from "@quorate/wire";
 import { compactBytes, compactLatency, compactDuration } from "../text/format.ts";
 import type { ClusterView } from "../../dash-state/select.ts";
-import { FRAME_ROWS, grid, noteLine, panel } from "../widgets/layout.ts";
+import { FRAME_ROWS, tableLines, noteLine, panel } from "../widgets/layout.ts";
 import { formatNodeCondition } from "../widgets/node-table.ts";
 import type { Paint } from "../text/paint.ts";
 import { entriesPanel } from "./log-page.ts";
@@ -37,7 +37,7 @@ export function nodePage(
   ]
     .map((text) => noteLine(` ${text}`, columns - 2))
     .map((line) => paint.tone("dim", line.slice(0, LABEL_COLUMNS)) + line.slice(LABEL_COLUMNS));
-  const peerTableLines = grid(peerRows(status), columns - 2, paint);
+  const peerTableLines = tableLines(peerRows(status), columns - 2, paint);
   const spareRows = rows - FRAME_ROWS - details.length - peerTableLines.length - LOG_PANEL_MIN_ROWS;
   // If the page does not fit, hide the node's details while the user scrolls the entries.
   const lines = [

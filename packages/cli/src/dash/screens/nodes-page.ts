@@ -200,7 +200,7 @@ function activityPanels(model: ScreenModel, size: ScreenSize, paint: Paint): rea
   if (hasLoad(view.traffic)) return trafficPanels(model, size, paint);
   // Non-interactive output (`--once`) may go into a bug report, so it must not show stored values.
   if (!hasKeyboard || view.logScale.entries.size === 0) return [];
-  const canStartLoad = !ui.isLoadRunning && checkLoadAllowed(model) === null;
+  const canStartLoad = !ui.isDemoLoadRunning && checkLoadAllowed(model) === null;
   const heading = {
     title: "Latest entries",
     caption: "grey is bookkeeping",

@@ -98,7 +98,8 @@ function drawScene(
     const ring = diagramLines(scene, { columns, rows: Math.max(0, height - 1) }, paint);
     if (ring !== null) return [...ring, ...ringFooter(scene, columns, paint)];
   }
-  const linesPerLog = ([3, 2] as const).find((one) => sceneLogsHeight(scene, one) <= height) ?? 1;
+  const linesPerLog =
+    ([3, 2] as const).find((lineCount) => sceneLogsHeight(scene, lineCount) <= height) ?? 1;
   return sceneLogsPanel(
     scene,
     { columns, rows: height, linesPerLog, hasMessageLanes: true },

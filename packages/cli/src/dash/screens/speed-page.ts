@@ -1,7 +1,7 @@
 import { compactBytes, compactLatency } from "../text/format.ts";
 import type { ClusterView, NodeRow } from "../../dash-state/select.ts";
 import { type Graph, graphGrid } from "../widgets/graph.ts";
-import { FRAME_ROWS, grid, panel } from "../widgets/layout.ts";
+import { FRAME_ROWS, tableLines, panel } from "../widgets/layout.ts";
 import type { Paint } from "../text/paint.ts";
 import {
   commitGraph,
@@ -65,7 +65,7 @@ export function speedPage(
   return [
     ...graphGrid(graphsFor(view, rows - tableHeight), { columns, rows: rows - tableHeight }, paint),
     ...panel(panelHeading, { columns, rows: tableHeight }, paint, (inner) =>
-      grid([columnHeadings, ...cellsByRow], inner.columns, paint, gap),
+      tableLines([columnHeadings, ...cellsByRow], inner.columns, paint, gap),
     ),
   ];
 }

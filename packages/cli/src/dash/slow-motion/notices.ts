@@ -40,7 +40,7 @@ export function withNotices(
           "e replays the election",
           "e replays it",
         ];
-  const loadIndicator = ui.isLoadRunning ? ["● demo load"] : [];
+  const loadIndicator = ui.isDemoLoadRunning ? ["● demo load"] : [];
   const freeColumns = columns - widthOf(stripVTControlCharacters(status)) - 1;
   const notice = [...replayOfferVariants.map((offer) => [offer, ...loadIndicator]), loadIndicator]
     .map((parts) => parts.join("   "))

@@ -114,11 +114,11 @@ function lifelinesRow(layout: Layout): Row {
 /** The two header rows: each lane's name, and below it the node's role according to `states`. */
 function headerRows(layout: Layout, states: Step["states"] | undefined): readonly Row[] {
   const [names, roles] = [new Row(layout.columns), new Row(layout.columns)];
-  for (const [at, { id, name, isTraced, absenceText }] of layout.lanes.entries()) {
+  for (const [at, { id, name, isTraced, untracedLabel }] of layout.lanes.entries()) {
     const [column, width] = [columnOf(layout, at), layout.laneWidth - 1];
     const state = id === null ? undefined : states?.get(id);
     names.centre(column, truncate(name, width), "bold");
-    if (!isTraced) roles.centre(column, truncate(absenceText, width), "warning");
+    if (!isTraced) roles.centre(column, truncate(untracedLabel, width), "warning");
     else if (state !== undefined) {
       roles.centre(column, shortRole(state, width), ROLE_TONES[state.role]);
     }

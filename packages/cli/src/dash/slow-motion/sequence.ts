@@ -18,7 +18,7 @@ export interface Lane {
   readonly initialState: NodeSnapshot | null;
   readonly isTraced: boolean;
   /** Shown in place of a role if the node has no trace, such as "killed T3" (killed in term 3). */
-  readonly absenceText: string;
+  readonly untracedLabel: string;
 }
 
 export interface SequenceStep {
@@ -45,7 +45,7 @@ export function buildSequence(episode: Episode): {
     name: printable(id ?? "client"),
     initialState: (id === null ? null : statesBefore(episode, 0)?.get(id)) ?? null,
     isTraced: id === null || episode.steps.some(({ states }) => states.has(id)),
-    absenceText: formatUntracedLabel(id === null ? undefined : episode.unavailableNodes?.get(id)),
+    untracedLabel: formatUntracedLabel(id === null ? undefined : episode.unavailableNodes?.get(id)),
   }));
   const steps = episode.steps.map((step, at) => {
     const before = statesBefore(episode, at) ?? step.states;
@@ -53,7 +53,11 @@ export function buildSequence(episode: Episode): {
       step,
       lane: ids.indexOf(step.nodeId),
       arrows: messagesOf(step)
-        .map((one) => ({ ...one, from: ids.indexOf(one.from), to: ids.indexOf(one.to) }))
+        .map((message) => ({
+          ...message,
+          from: ids.indexOf(message.from),
+          to: ids.indexOf(message.to),
+        }))
         .filter(({ from, to }) => from >= 0 && to >= 0 && from !== to),
       roleOrTermChanges: [...step.states]
         .filter(([id, { role, term }]) => {

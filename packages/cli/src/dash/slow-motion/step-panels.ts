@@ -31,8 +31,8 @@ export function pageWithExplanation(
   draw: (available: Size) => readonly string[],
 ): readonly string[] {
   const rows = Math.max(4, Math.floor(size.rows / 3));
-  const sentence = explanationPanel(playback, { ...size, rows }, paint);
-  return [...draw({ ...size, rows: size.rows - sentence.length }), ...sentence];
+  const explanationLines = explanationPanel(playback, { ...size, rows }, paint);
+  return [...draw({ ...size, rows: size.rows - explanationLines.length }), ...explanationLines];
 }
 
 /**

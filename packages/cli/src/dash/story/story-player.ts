@@ -24,7 +24,7 @@ interface PlayerOptions {
   /** Pauses before each new caption. */
   readonly waitsForEnter: boolean;
   /** Finishes after the last step, instead of waiting for Enter. */
-  readonly endsByItself: boolean;
+  readonly finishesAutomatically: boolean;
 }
 
 /**
@@ -48,7 +48,7 @@ export class StoryPlayer extends Page<"finished" | "left"> {
     const before = this.#playback;
     const { episode: film, playState, step } = before;
     if (playState === "paused" || film.steps.length === 0) return;
-    const { waitsForEnter, endsByItself } = this.#options;
+    const { waitsForEnter, finishesAutomatically } = this.#options;
     const next = advance(before, elapsedMs);
     this.#playback = next;
     if (waitsForEnter && film.steps[next.step]?.caption !== film.steps[step]?.caption) {
@@ -57,7 +57,7 @@ export class StoryPlayer extends Page<"finished" | "left"> {
       // Playback may have caught up with a recording that is still growing. In that case, keep
       // playing.
       if (!film.isComplete) this.#playback = { ...next, playState };
-      else if (endsByItself && !waitsForEnter) this.end("finished");
+      else if (finishesAutomatically && !waitsForEnter) this.end("finished");
     }
     this.notifyListeners();
   }

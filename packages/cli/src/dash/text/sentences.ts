@@ -18,7 +18,7 @@ export function clusterStateSentences({
   if (view.health === "waiting") return ["the nodes have no data, and are waiting."];
   if (view.health === "unreachable") return ["no node is reachable."];
   const reasons = view.report.reasons.map((reason) => rewriteCommands(`${printable(reason)}.`));
-  const changes = view.rows.flatMap((row) => describeChange(row, rewriteCommands));
+  const changes = view.rows.flatMap((row) => describeMembershipOrElection(row, rewriteCommands));
   const warnings = reportSecurity(view.report, view.nowMs)?.warnings ?? [];
   return [summary(view), ...reasons, ...changes, ...warnings.map(({ text }) => `${text}.`)];
 }
@@ -37,7 +37,10 @@ function summary({ report, rows, health, noLeaderForMs }: ClusterView): string {
 }
 
 /** Describes a membership change or an election that the node is part of. */
-function describeChange(row: NodeRow, rewriteCommands: CommandRewriter): readonly string[] {
+function describeMembershipOrElection(
+  row: NodeRow,
+  rewriteCommands: CommandRewriter,
+): readonly string[] {
   switch (row.condition) {
     case "staging":
       return [`${row.id} is catching up to become a voter.`];

@@ -6,13 +6,13 @@ import { checkLoadAllowed } from "../controls/load-key.ts";
 import type { UiState } from "../controls/ui-state.ts";
 import { severityGlyph, severityTone } from "./event-lines.ts";
 import type { Paint } from "../text/paint.ts";
-import type { KeyContext } from "../controls/cluster-actions.ts";
+import type { ShortcutContext } from "../controls/cluster-actions.ts";
 
 /**
  * The footer: as many of the current mode's keyboard shortcuts as fit in one line. Disabled ones
  * are in parentheses.
  */
-export function footerLine(context: KeyContext, columns: number, paint: Paint): string {
+export function footerLine(context: ShortcutContext, columns: number, paint: Paint): string {
   const items = footerItems(context);
   let width = items.reduce((sum, { text }) => sum + widthOf(text) + 2, 0);
   // The last two items, help and quit, are never dropped.
@@ -22,34 +22,36 @@ export function footerLine(context: KeyContext, columns: number, paint: Paint): 
   return items.map((item) => ` ${paintItem(item, paint)}`).join(" ");
 }
 
-function paintItem({ text, isOff }: FooterItem, paint: Paint): string {
-  if (isOff) return paint.tone("dim", text);
+function paintItem({ text, isGrayedOut }: FooterItem, paint: Paint): string {
+  if (isGrayedOut) return paint.tone("dim", text);
   const keyLabelEnd = text.indexOf(" ");
   return paint.tone("accent", text.slice(0, keyLabelEnd)) + text.slice(keyLabelEnd);
 }
 
 interface FooterItem {
   readonly text: string;
-  readonly isOff: boolean;
+  readonly isGrayedOut: boolean;
 }
 
 /**
  * Lists the shortcuts for the footer. A binding whose `footerLabel` is null is left out. A binding
  * whose `footerLabel` is empty shares the next binding's label, as ↑ does in "↑↓ scroll".
  */
-function footerItems(context: KeyContext): FooterItem[] {
+function footerItems(context: ShortcutContext): FooterItem[] {
   let pendingKeyLabels = "";
   /**
    * The `timeOut` action forces an election timeout. It works only in slow mode (`quorate up
    * --slow`), which slows Raft down so that a person can watch it.
    */
-  const hasSlowNode = context.view.rows.some(({ status }) => status !== null && isSlow(status));
+  const hasNodeInSlowMode = context.view.rows.some(
+    ({ status }) => status !== null && isSlow(status),
+  );
   // The user can freeze the display and step back through earlier states. Meanwhile, hide the
   // shortcuts that change the cluster: they are disabled, and the shortcuts for stepping need the
   // space.
   return KEYMAP[context.ui.mode]
     .filter(({ changesCluster }) => !changesCluster || context.ui.frozenMoment === null)
-    .filter(({ action }) => action !== "timeOut" || hasSlowNode)
+    .filter(({ action }) => action !== "timeOut" || hasNodeInSlowMode)
     .flatMap((binding) => {
       pendingKeyLabels += keyLabel(binding.keys[0] ?? "");
       if (binding.footerLabel === null || binding.footerLabel === "") {
@@ -59,13 +61,13 @@ function footerItems(context: KeyContext): FooterItem[] {
       const actionText = toggleLabel(binding, context.ui) ?? actionLabel(binding, context);
       const text = `${pendingKeyLabels} ${actionText}`;
       pendingKeyLabels = "";
-      const isOff = isDisabled(binding, context);
-      return [{ text: isOff ? `(${text})` : text, isOff }];
+      const isGrayedOut = isDisabled(binding, context);
+      return [{ text: isGrayedOut ? `(${text})` : text, isGrayedOut }];
     });
 }
 
 function toggleLabel({ action }: Binding, ui: UiState): string | null {
-  if (action === "demoLoad" && ui.isLoadRunning) return "stop load";
+  if (action === "demoLoad" && ui.isDemoLoadRunning) return "stop load";
   if (action === "pausePlayback" && ui.playback?.playState !== "playing") return "play";
   return action === "inspect" && ui.page === "sequence" ? "animate" : null;
 }
@@ -76,7 +78,7 @@ function toggleLabel({ action }: Binding, ui: UiState): string | null {
  */
 function actionLabel(
   { action, footerLabel }: Binding,
-  { selected, ui, permissions }: KeyContext,
+  { selected, ui, permissions }: ShortcutContext,
 ): string {
   const state = selected?.localNode?.state;
   const defaultLabel = footerLabel ?? "";
@@ -95,7 +97,7 @@ function actionLabel(
   }
 }
 
-function isDisabled(binding: Binding, context: KeyContext): boolean {
+function isDisabled(binding: Binding, context: ShortcutContext): boolean {
   const { action, changesCluster } = binding;
   if (action === "demoLoad") return checkLoadAllowed(context) !== null;
   if (!isFaultAction(action)) {

@@ -1,5 +1,5 @@
 import { compactCount, truncate, widthOf } from "../text/format.ts";
-import { sideBySide, panel, type PanelHeading, splitEvenly } from "./layout.ts";
+import { sideBySide, panel, type PanelLabels, splitEvenly } from "./layout.ts";
 import type { Paint, Tone } from "../text/paint.ts";
 
 /** One quantity over time. */
@@ -11,7 +11,7 @@ export interface Series {
 }
 
 /** A graph of values over time, with the newest sample at the right edge. */
-export interface Graph extends PanelHeading {
+export interface Graph extends PanelLabels {
   /** When the samples were taken. Each describes the interval since the previous one. */
   readonly timesMs: readonly number[];
   readonly spanMs: number;

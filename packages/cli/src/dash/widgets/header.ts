@@ -109,15 +109,15 @@ function securityParts({ report, nowMs }: ClusterView): HeaderPart[] {
 
 function joinParts(
   parts: readonly HeaderPart[],
-  clock: string,
+  rightText: string,
   columns: number,
   paint: Paint,
 ): string | null {
   const leftWidth = parts.reduce((sum, part) => sum + widthOf(part.text) + 2, -1);
-  const gap = columns - leftWidth - widthOf(clock) - 1;
+  const gap = columns - leftWidth - widthOf(rightText) - 1;
   if (gap < 1) return null;
   const left = parts.map((part) => paint.tone(part.tone, part.text)).join("  ");
-  return ` ${left}${" ".repeat(gap)}${paint.tone(clock.startsWith("■") ? "warning" : "dim", clock)} `;
+  return ` ${left}${" ".repeat(gap)}${paint.tone(rightText.startsWith("■") ? "warning" : "dim", rightText)} `;
 }
 
 function healthLabel(view: ClusterView): readonly [Tone, string] {
@@ -156,12 +156,16 @@ function leaderLabels(view: ClusterView): readonly string[] {
 }
 
 /** How many more nodes may fail, which is the first thing an operator wants to know. */
-function formatFaultTolerance(safeLosses: number, isLongForm: boolean): string {
+function formatFaultTolerance(tolerableFailures: number, isLongForm: boolean): string {
   if (!isLongForm) {
-    return safeLosses === 0 ? "no loss safe" : `${safeLosses} loss${pluralSuffix(safeLosses)} safe`;
+    return tolerableFailures === 0
+      ? "no loss safe"
+      : `${tolerableFailures} loss${pluralSuffix(tolerableFailures)} safe`;
   }
-  if (safeLosses === 0) return "tolerates no failure";
-  return safeLosses === 1 ? "one more loss is safe" : `${safeLosses} more losses are safe`;
+  if (tolerableFailures === 0) return "tolerates no failure";
+  return tolerableFailures === 1
+    ? "one more loss is safe"
+    : `${tolerableFailures} more losses are safe`;
 }
 
 function pluralSuffix(count: number): string {

@@ -27,7 +27,7 @@ export function blankLines(count: number): readonly string[] {
  * Lays out a table whose first row holds the headings. `columns` is the available width in terminal
  * cells. The table's last column takes whatever width remains.
  */
-export function grid(
+export function tableLines(
   rows: readonly (readonly (string | number | null)[])[],
   columns: number,
   paint: Paint,
@@ -67,7 +67,7 @@ interface Size {
  * The texts on a panel's frame. The caller must already have removed unprintable characters from
  * untrusted text.
  */
-export interface PanelHeading {
+export interface PanelLabels {
   readonly title: string;
   /** At the top right. It is omitted if it does not fit beside the title. */
   readonly caption?: string;
@@ -87,7 +87,7 @@ export const FRAME_ROWS = 2;
  * cut to fit.
  */
 export function panel(
-  heading: PanelHeading,
+  heading: PanelLabels,
   size: Size,
   paint: Paint,
   content: (inner: Size) => readonly string[],
@@ -108,7 +108,7 @@ export function panel(
   ];
 }
 
-function bottomBorder({ footer = "" }: PanelHeading, columns: number, paint: Paint): string {
+function bottomBorder({ footer = "" }: PanelLabels, columns: number, paint: Paint): string {
   const remainingColumns = columns - 1 - paintedWidthOf(footer);
   if (footer === "" || remainingColumns < 0) return paint.tone("frame", `╰${"─".repeat(columns)}╯`);
   return (
@@ -116,7 +116,7 @@ function bottomBorder({ footer = "" }: PanelHeading, columns: number, paint: Pai
   );
 }
 
-function topBorder({ title, caption = "" }: PanelHeading, columns: number, paint: Paint): string {
+function topBorder({ title, caption = "" }: PanelLabels, columns: number, paint: Paint): string {
   const titleText = ` ${truncate(title, columns - 4)} `;
   const available = columns - 2 - widthOf(titleText);
   const captionText = caption !== "" && widthOf(caption) + 3 <= available ? ` ${caption} ` : "";

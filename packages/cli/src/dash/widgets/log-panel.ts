@@ -83,10 +83,15 @@ export function logGridFromStatuses(
   paint: Paint,
 ): ReturnType<typeof gridLines> & { readonly caption: string } {
   const logs = logsFromStatuses(rows, logScale);
-  const step = entriesPerCell(logScale, width);
+  const entriesPerBox = entriesPerCell(logScale, width);
   const detail = showsCommands ? "commands" : "terms";
-  const columns = latestColumns(logs, { lastIndex: logScale.lastIndex, step, detail }, width);
-  const caption = step === 1 ? "a box shows an entry's term" : `a box is ${step} entries`;
+  const columns = latestColumns(
+    logs,
+    { lastIndex: logScale.lastIndex, step: entriesPerBox, detail },
+    width,
+  );
+  const caption =
+    entriesPerBox === 1 ? "a box shows an entry's term" : `a box is ${entriesPerBox} entries`;
   return { ...gridLines(logs, columns, width, paint), caption };
 }
 

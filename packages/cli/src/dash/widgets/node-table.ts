@@ -87,10 +87,10 @@ function tableWidth(table: readonly Column[]): number {
   return table.reduce((sum, { width }) => sum + width + 1, 2);
 }
 
-function logCell(log: string, row: NodeRow, columns: number, paint: Paint): string {
-  if (columns === 0) return "";
+function logCell(log: string, row: NodeRow, width: number, paint: Paint): string {
+  if (width === 0) return "";
   if (row.status === null || row.condition === "lost") {
-    return paint.tone("dim", padOrTruncate(printable(row.unavailabilityNote ?? ""), columns));
+    return paint.tone("dim", padOrTruncate(printable(row.unavailabilityNote ?? ""), width));
   }
   return log;
 }
@@ -135,13 +135,13 @@ function rightColumn(title: string, width: number, text: (row: NodeRow) => strin
 
 function numericColumn(
   title: string,
-  columns: number,
+  width: number,
   value: (status: NodeStatus) => number,
   marksStale = true,
 ): Column {
-  return rightColumn(title, columns, (row) => {
+  return rightColumn(title, width, (row) => {
     if (row.status === null) return "-";
-    const text = compactCount(value(row.status), columns - 1);
+    const text = compactCount(value(row.status), width - 1);
     return marksStale ? markIfStale(row, text) : text;
   });
 }

@@ -53,7 +53,7 @@ export function sceneHeader(
 export function sceneSummary(scene: Scene, columns: number, paint: Paint): string {
   const problems = problemsIn(scene);
   if (problems.length > 0) return paint.tone("warning", noteLine(problems.join("; "), columns));
-  const majorities = votingGroups(scene).map(
+  const majorities = voterSets(scene).map(
     (ids) => `${Math.floor(ids.length / 2) + 1} of ${ids.join(" ")}`,
   );
   const text = majorities.length === 0 ? "" : `a majority is ${majorities.join(", and ")}`;
@@ -73,7 +73,7 @@ function membersIn({ nodes }: Scene): SceneNode[] {
  * The sets of voters that each need a majority: the old and new sets during joint consensus, and
  * otherwise a single set.
  */
-function votingGroups(scene: Scene): (readonly string[])[] {
+function voterSets(scene: Scene): (readonly string[])[] {
   const { jointConfig = null } = scene;
   if (jointConfig !== null) return [jointConfig.old, jointConfig.new];
   const voters = membersIn(scene).filter(({ membership }) => membership === "voter");
@@ -101,7 +101,7 @@ function healthPart(scene: Scene): HeaderPart {
   const hasQuorum =
     partitionSides.length > 0
       ? partitionSides.some((side) => side.hasQuorum)
-      : votingGroups(scene).every(
+      : voterSets(scene).every(
           (ids) => 2 * ids.filter((id) => availableIds.has(id)).length > ids.length,
         );
   if (!hasQuorum) return { text: "✗ NO QUORUM", tone: "bad" };

@@ -92,7 +92,7 @@ export function sceneLogsPanel(scene: Scene, layout: LogsLayout, paint: Paint): 
       },
     );
   }
-  if (hasTimer(scene)) legendSymbols.add("timer");
+  if (hasElectionTimer(scene)) legendSymbols.add("timer");
   const spareRows = Math.max(0, layout.rows - sceneLogsHeight(scene, linesPerLog));
   const tallySpans = firstFitting(tallyLineVariants(scene), canvas.width - 3);
   const y = gridHeight(logs.length, linesPerLog) + (spareRows > 2 ? 1 : 0);
@@ -122,7 +122,7 @@ export function sceneLogsPanel(scene: Scene, layout: LogsLayout, paint: Paint): 
  */
 export function ringFooter(scene: Scene, columns: number, paint: Paint): readonly string[] {
   const tallySpans = firstFitting(tallyLineVariants(scene), columns - 2);
-  if (tallySpans.length === 0 && hasTimer(scene)) {
+  if (tallySpans.length === 0 && hasElectionTimer(scene)) {
     return [legendFooter(new Set(["timer"]), columns, paint)];
   }
   const canvas = new Canvas(columns, 1);
@@ -130,7 +130,7 @@ export function ringFooter(scene: Scene, columns: number, paint: Paint): readonl
   return canvas.lines(paint);
 }
 
-function hasTimer({ nodes }: Scene): boolean {
+function hasElectionTimer({ nodes }: Scene): boolean {
   return nodes.some(({ internals }) => (internals?.electionTimer ?? null) !== null);
 }
 

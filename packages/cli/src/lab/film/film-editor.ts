@@ -59,7 +59,9 @@ export class FilmEditor implements Film {
   showCaption(text: string, options: CaptionOptions = {}): void {
     this.#title = options.title ?? this.#title;
     this.#captionOptions = options;
-    for (const page of paginate(text)) this.#addCaptioned(this.recording.stillClip(), page);
+    for (const page of paginate(text)) {
+      this.#addStepWithNewCaption(this.recording.stillClip(), page);
+    }
   }
 
   /** Ends the film with a caption that explains why the lesson failed. */
@@ -76,7 +78,7 @@ export class FilmEditor implements Film {
         captionAfterElection !== undefined &&
         clip.events.some((event) => isTransition(event, "won"))
       ) {
-        this.#addCaptioned(clip, captionAfterElection);
+        this.#addStepWithNewCaption(clip, captionAfterElection);
       } else this.add(clip);
     }
   }
@@ -85,7 +87,7 @@ export class FilmEditor implements Film {
     for (const clip of clips) this.#addStep(clip, "");
   }
 
-  #addCaptioned(clip: Clip, text: string): void {
+  #addStepWithNewCaption(clip: Clip, text: string): void {
     this.#caption = { title: this.#title, texts: [text] };
     this.#addStep(clip, text);
   }

@@ -54,9 +54,11 @@ export function selectNotable(
   const addIfUnseen = (key: string): boolean => !seen.has(key) && seen.add(key).has(key);
   const hasRead = orderedEvents.some(({ event }) => event.fact.kind === "read");
   const lastLogChangeByNode = new Map(
-    orderedEvents.flatMap(({ event }, at) => (changesLog(event) ? [[event.nodeId, at]] : [])),
+    orderedEvents.flatMap(({ event }, eventIndex) =>
+      changesLog(event) ? [[event.nodeId, eventIndex]] : [],
+    ),
   );
-  for (const [at, orderedEvent] of orderedEvents.entries()) {
+  for (const [eventIndex, orderedEvent] of orderedEvents.entries()) {
     const { event, matchingEvent } = orderedEvent;
     if (!isMessageEvent(event)) {
       if (!isPreVote(event)) kept.add(orderedEvent);
@@ -70,21 +72,21 @@ export function selectNotable(
       event,
       arrives,
       hasRead,
-      senderLogChangesLater: at < (lastLogChangeByNode.get(from) ?? 0),
+      senderLogChangesLater: eventIndex < (lastLogChangeByNode.get(from) ?? 0),
     });
     const isNew = keys
       .map((dedupKey) => addIfUnseen([from, to, event.fact.message.term, arrives, dedupKey].join()))
       .includes(true);
     if (!isNew && !changesReceiverState(receiveEvent)) continue;
     const cause = orderedEvents
-      .slice(0, at)
+      .slice(0, eventIndex)
       .findLast(
         (earlier) =>
           isAnsweredWithoutAppend(earlier.event, event) || startsPreVote(earlier.event, event),
       );
     kept.add(orderedEvent).add(matchingEvent).add(cause).add(cause?.matchingEvent);
   }
-  return orderedEvents.filter((one) => kept.has(one));
+  return orderedEvents.filter((orderedEvent) => kept.has(orderedEvent));
 }
 
 /**

@@ -25,21 +25,21 @@ const IDLE_POLLING = { intervalMs: 150, readsMax: 40 } as const;
  * animation from the nodes' traces, for later playback.
  */
 export class RecordingStoryRunner extends StoryRunner {
-  readonly #film: FilmEditor;
+  readonly #animation: FilmEditor;
   /** Checks that have passed. They are added to the animation after the events that they refer to. */
   readonly #passedChecks: string[] = [];
 
-  constructor(daemons: Daemons, film: FilmEditor, signal: AbortSignal) {
+  constructor(daemons: Daemons, animation: FilmEditor, signal: AbortSignal) {
     super(daemons, { write: () => undefined, pause: () => Promise.resolve() }, signal);
-    this.#film = film;
+    this.#animation = animation;
   }
 
   override async begin(setup: ClusterSetup): Promise<void> {
-    await this.#updateFilm();
-    this.#film.startRecording({ ids: [] });
+    await this.#updateAnimation();
+    this.#animation.startRecording({ ids: [] });
     await super.begin({ ...setup, isBasicRaft: setup.preVotes === undefined });
     const isSlow = setup.isSlow === true;
-    this.#film.startRecording({
+    this.#animation.startRecording({
       ids: this.daemons.ids,
       isSlow,
       showsPreVotes: setup.preVotes === "shown",
@@ -47,28 +47,28 @@ export class RecordingStoryRunner extends StoryRunner {
   }
 
   override async caption(text: string, options?: CaptionOptions): Promise<void> {
-    await this.#updateFilm();
-    this.#film.showCaption(text, options);
+    await this.#updateAnimation();
+    this.#animation.showCaption(text, options);
     await this.#setMessageDelay(MESSAGE_DELAY_MS);
   }
 
   override async skipToNextCaption(): Promise<void> {
-    await this.#updateFilm();
-    this.#film.skipToNextCaption();
+    await this.#updateAnimation();
+    this.#animation.skipToNextCaption();
     await this.#setMessageDelay(0);
   }
 
   override resetAfterRecovery(): void {
-    this.#film.startRecording(this.#film.recording.options);
+    this.#animation.startRecording(this.#animation.recording.options);
   }
 
   override async showRequest(id: NodeId, label: string): Promise<void> {
-    await this.#updateFilm();
-    this.#film.add(this.#film.recording.request(id, label));
+    await this.#updateAnimation();
+    this.#animation.add(this.#animation.recording.request(id, label));
   }
 
   override showLogs(): Promise<void> {
-    return this.#updateFilm();
+    return this.#updateAnimation();
   }
 
   override check(claim: string, isTrue: boolean): void {
@@ -78,29 +78,29 @@ export class RecordingStoryRunner extends StoryRunner {
 
   /** Reads the node's trace before the kill, because the trace is lost with the process. */
   override async kill(id: NodeId): Promise<void> {
-    await this.#updateFilm();
+    await this.#updateAnimation();
     await super.kill(id);
-    this.#film.add(...this.#film.recording.crash([id]));
+    this.#animation.add(...this.#animation.recording.crash([id]));
   }
 
   override async cutOff(...isolatedIds: readonly NodeId[]): Promise<void> {
-    await this.#updateFilm();
+    await this.#updateAnimation();
     await super.cutOff(...isolatedIds);
-    this.#film.add(this.#film.recording.partition(isolatedIds));
+    this.#animation.add(this.#animation.recording.partition(isolatedIds));
   }
 
   override async injectFault(id: NodeId, fault: AimedFault): Promise<() => Promise<void>> {
-    const { recording } = this.#film;
+    const { recording } = this.#animation;
     const removeFault = await super.injectFault(id, fault);
     const withholdsPeerMessages =
       fault.kind === "gate" && fault.action === "hold" && fault.message !== "PutReply";
     if (withholdsPeerMessages || fault.kind === "link") recording.mayDeliverLate = true;
     if (fault.kind !== "link") return removeFault;
-    this.#film.add(recording.delay(id, fault.peer, fault.delayMs));
+    this.#animation.add(recording.delay(id, fault.peer, fault.delayMs));
     return async () => {
-      await this.#updateFilm();
+      await this.#updateAnimation();
       await removeFault();
-      this.#film.add(recording.partition([]));
+      this.#animation.add(recording.partition([]));
     };
   }
 
@@ -124,7 +124,7 @@ export class RecordingStoryRunner extends StoryRunner {
 
   override until(description: string, condition: () => boolean): Promise<void> {
     return super.until(description, () => {
-      const { recording } = this.#film;
+      const { recording } = this.#animation;
       if (recording.options.isSlow === true) {
         const timers = this.nodes.map(
           ({ nodeId, electionTimerLeft: fractionLeft, electionTimerMs, electionTimeoutMs }) =>
@@ -145,14 +145,14 @@ export class RecordingStoryRunner extends StoryRunner {
   }
 
   override async simulate(simulation: Simulation): Promise<[NodeLogView[], NodeLogView[]]> {
-    await this.#updateFilm();
-    return await addSimulation(this.#film, simulation);
+    await this.#updateAnimation();
+    return await addSimulation(this.#animation, simulation);
   }
 
   protected override async conclude(story: Story): Promise<void> {
     await this.caption(story.rule, { title: "The rule" });
     if (!this.isSlow) {
-      this.#film.showCaption(formatFurtherReading(story), {
+      this.#animation.showCaption(formatFurtherReading(story), {
         title: "The outcome matches the paper",
       });
     }
@@ -163,20 +163,22 @@ export class RecordingStoryRunner extends StoryRunner {
   }
 
   /** Adds the node events, crashes and passed checks since the last call to the animation. */
-  async #updateFilm(): Promise<void> {
-    const film = this.#film;
-    const { ids, isSimulated = false } = film.recording.options;
+  async #updateAnimation(): Promise<void> {
+    const animation = this.#animation;
+    const { ids, isSimulated = false } = animation.recording.options;
     if (ids.length > 0 && !isSimulated) {
       // If the nodes run slowed down, refresh their statuses to sample the election timers. At
       // normal speed, keep the cached statuses: a lesson waits for a condition and then makes its
       // checks, and those checks must see the same statuses that ended the wait.
       if (this.isSlow) await this.refresh();
       await (this.isSlow ? this.#readTraces() : this.#readUntilIdle());
-      film.addPendingClips();
-      film.add(...film.recording.crash(ids.filter((id) => !this.daemons.runningIds.includes(id))));
+      animation.addPendingClips();
+      animation.add(
+        ...animation.recording.crash(ids.filter((id) => !this.daemons.runningIds.includes(id))),
+      );
     }
     for (const claim of this.#passedChecks.splice(0)) {
-      film.add(film.recording.stillClip(`Checked: ${claim}.`));
+      animation.add(animation.recording.stillClip(`Checked: ${claim}.`));
     }
   }
 
@@ -187,7 +189,7 @@ export class RecordingStoryRunner extends StoryRunner {
   async #readUntilIdle(): Promise<void> {
     for (let [round, previousCount] = [0, -1]; round < IDLE_POLLING.readsMax; round += 1) {
       await this.#readTraces();
-      const { pendingCount } = this.#film.recording;
+      const { pendingCount } = this.#animation.recording;
       if (pendingCount === previousCount) return;
       previousCount = pendingCount;
       await sleep(IDLE_POLLING.intervalMs);
@@ -195,7 +197,7 @@ export class RecordingStoryRunner extends StoryRunner {
   }
 
   #readTraces(): Promise<void> {
-    const { traceTailer } = this.#film.recording;
+    const { traceTailer } = this.#animation.recording;
     return this.poll("the traces are read", async () => {
       await Promise.all(
         this.daemons.runningIds.map((id) =>

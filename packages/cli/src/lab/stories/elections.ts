@@ -31,13 +31,13 @@ export const splitVote: Story = {
     await lab.caption(
       "Four nodes have no leader, and a candidate needs 3 votes. n1 and n2 time out together. n1's request reaches n3 first, and n2's reaches n4 first. A node has only one vote in each term.",
     );
-    const earlyGateOpeners = [];
+    const campaignGateRemovers = [];
     for (const [id, peer] of [
       ["n1", "n2"],
       ["n2", "n1"],
     ] as const) {
-      earlyGateOpeners.push(await lab.gate(id, { message: "PreVote", peer }));
-      earlyGateOpeners.push(await lab.gate(id, { action: "hold", message: "RequestVote" }));
+      campaignGateRemovers.push(await lab.gate(id, { message: "PreVote", peer }));
+      campaignGateRemovers.push(await lab.gate(id, { action: "hold", message: "RequestVote" }));
       await lab.gate(id, { message: "PreVote", term: 2 });
       if (lab.isBasicRaft) await lab.forceElectionTimeout(id);
     }
@@ -45,13 +45,13 @@ export const splitVote: Story = {
       ["n1", "n2"].every((id) => lab.node(id).votedFor === id),
     );
     lab.say("n1's vote request reaches n3 first, and n2's reaches n4 first.");
-    const lateGateOpeners = [
+    const lateRequestGateRemovers = [
       await lab.gate("n1", { action: "hold", message: "RequestVote", peer: "n4" }),
       await lab.gate("n2", { action: "hold", message: "RequestVote", peer: "n3" }),
     ];
-    for (const open of earlyGateOpeners) await open();
+    for (const removeGate of campaignGateRemovers) await removeGate();
     for (const id of ["n3", "n4"]) await lab.quoteNodeEvent(id, "voteGranted");
-    for (const open of lateGateOpeners) await open();
+    for (const removeGate of lateRequestGateRemovers) await removeGate();
     for (const id of ["n3", "n4"]) await lab.quoteNodeEvent(id, "voteRefused", "had voted");
     await lab.refresh();
     lab.check(

@@ -32,7 +32,7 @@ interface PreparedChange {
 
 /**
  * Starts three voters and adds n4 as a learner.
- * 
+ *
  * The scripted demos in this file narrate each step twice: `lab.say` writes the text output, and
  * `lab.caption` writes the caption in the animated view. `lab.gate` intercepts a node's matching
  * messages, to block them or to crash the node.
@@ -204,24 +204,24 @@ const CRASH_POINTS: readonly CrashPoint[] = [
 ];
 
 /** Rewrites a text for the animated view, which names configurations as the Raft paper does. */
-function inPaperTerms(text: string): string {
+function toRaftPaperNotation(text: string): string {
   return text.replaceAll("old+new", "C_old,new").replaceAll("the new configuration", "C_new");
 }
 
-export const CHANGE_CRASH_STORIES: readonly Story[] = CRASH_POINTS.map((crash, at) => ({
-  name: `change-crash-${at + 1}`,
+export const CHANGE_CRASH_STORIES: readonly Story[] = CRASH_POINTS.map((crash, crashIndex) => ({
+  name: `change-crash-${crashIndex + 1}`,
   title: `the leader crashes ${crash.when}`,
   question: crash.question,
   rule: `The log records how far a membership change has got. A new leader without old+new keeps the old configuration, and one with old+new completes the change. Once the new configuration commits, only its voters elect leaders. So the old and the new voters can never both decide alone. ${SPLIT_BRAIN_NOTE}`,
   furtherReading: "Raft §6 and Figure 11",
   async play(lab) {
     const change = await prepareChange(lab);
-    await lab.caption(inPaperTerms(`We ask n1 for the change. It crashes ${crash.when}.`));
+    await lab.caption(toRaftPaperNotation(`We ask n1 for the change. It crashes ${crash.when}.`));
     await crash.crashLeader(lab, change);
     lab.say(`n1 crashes ${crash.when}.`);
     await lab.showLogs();
     lab.say((crash.logsNote ?? "") + crash.explanation);
-    await lab.caption(inPaperTerms(crash.explanation));
+    await lab.caption(toRaftPaperNotation(crash.explanation));
     await winElection(lab, "n2");
     await lab.untilCaughtUp("n2");
     lab.say("n1 restarts and follows n2.");

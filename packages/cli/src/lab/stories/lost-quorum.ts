@@ -89,11 +89,13 @@ async function loseMajority(
 async function recover(lab: StoryRunner, lostRevision: number): Promise<void> {
   const { plan, source } = await waitForRecoveryPlan(lab);
   const { id, lastLogIndex, commitIndex } = source.log;
-  const lostFlagValue = plan.lost.join(",");
+  const commaSeparatedLostIds = plan.lost.join(",");
   lab.say(
     `The operator runs quorate recover, which only prints a plan: ${id} has the best log, and ${plan.lost.join(" and ")} are lost. The log ends at entry ${lastLogIndex}, and ${id} knows it to be committed up to ${commitIndex}. The plan keeps all of it, because ${id} cannot tell whether the rest was acknowledged.`,
   );
-  lab.say(`The operator accepts it: quorate recover --apply ${plan.id} --lost ${lostFlagValue}`);
+  lab.say(
+    `The operator accepts it: quorate recover --apply ${plan.id} --lost ${commaSeparatedLostIds}`,
+  );
   await lab.caption(
     "The operator runs quorate recover, and accepts that n2 and n3 are lost. This is outside Raft: n1 founds a new lineage from its whole log, as the only voter.",
   );
@@ -131,7 +133,7 @@ async function restartOldMembers(lab: StoryRunner, lostWriteClient: QuorateClien
   );
   for (const id of ["n2", "n3"]) {
     daemons.start(id);
-    daemons.processOf(id).allowExit();
+    daemons.processOf(id).treatExitAsExpected();
   }
   await lab.poll("n2 and n3 stop", () =>
     Promise.resolve(!daemons.runningIds.includes("n2") && !daemons.runningIds.includes("n3")),

@@ -44,8 +44,8 @@ export interface PortOffsets {
   readonly etcdPortOffset?: number | undefined;
 }
 
-export type SidePort = keyof PortOffsets;
-export const SIDE_PORTS: readonly SidePort[] = ["httpPortOffset", "etcdPortOffset"];
+export type PortOffsetName = keyof PortOffsets;
+export const PORT_OFFSET_NAMES: readonly PortOffsetName[] = ["httpPortOffset", "etcdPortOffset"];
 
 /**
  * A node's HTTP port or etcd API port, as chosen by `offsetName`. Null if the node has no such
@@ -54,7 +54,7 @@ export const SIDE_PORTS: readonly SidePort[] = ["httpPortOffset", "etcdPortOffse
 export function sidePortOf(
   offsets: PortOffsets,
   { port }: Pick<LocalNode, "port">,
-  offsetName: SidePort,
+  offsetName: PortOffsetName,
 ): number | null {
   const offset = offsets[offsetName];
   return offset === undefined ? null : port + offset;
@@ -64,7 +64,7 @@ export function sidePortOf(
 export function portsOf(offsets: PortOffsets, node: Pick<LocalNode, "port">): number[] {
   return [
     node.port,
-    ...SIDE_PORTS.flatMap((offsetName) => sidePortOf(offsets, node, offsetName) ?? []),
+    ...PORT_OFFSET_NAMES.flatMap((offsetName) => sidePortOf(offsets, node, offsetName) ?? []),
   ];
 }
 

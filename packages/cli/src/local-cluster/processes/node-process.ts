@@ -67,7 +67,7 @@ const PARENT_WATCHDOG = `data:text/javascript,
  * The command line that starts a daemon which exits when this process does. Spawn the daemon with
  * an IPC channel, because the daemon detects the exit by that channel closing.
  */
-export function childDaemonProgram(): string[] {
+export function childDaemonCommandLine(): string[] {
   return [process.execPath, "--import", PARENT_WATCHDOG, ...nodejsArgumentsForDaemon()];
 }
 

@@ -114,7 +114,7 @@ export function reportNode(
     const run = readRunFile(folder) ?? findProcessWithoutRunFile(cluster, folder, address);
     const dataLost = isDataLost(cluster, node, dataDirectory);
     const folderProblem = location.kind === "own" ? null : describeCopy(location);
-    const dataReplaced = isDataSuperseded(dataDirectory);
+    const isDataObsolete = isDataSuperseded(dataDirectory);
     const processReport = reportProcess(run, location, folder);
     /**
      * A null `bootId` means that the process never completed a handshake. A null `lastExit` means
@@ -127,7 +127,7 @@ export function reportNode(
       ...staticFields,
       ...processReport,
       dataLost,
-      isDataSuperseded: dataReplaced,
+      isDataSuperseded: isDataObsolete,
       failedStartDataDirectory,
       folderProblem,
     };

@@ -13,7 +13,7 @@ export interface EtcdAccess {
   readonly users: ReadonlyMap<string, readonly string[]>;
 }
 
-export interface AccessPlan {
+export interface AccessImportPlan {
   /**
    * The changes that create the new roles, as one list per role. Each list is applied atomically,
    * so an interrupted import leaves no role half created.
@@ -83,17 +83,17 @@ function roleSkipReason(role: string, source: EtcdAccess, destination: AccessInf
  * Plans the import of etcd's users and roles. No user gains a permission that etcd does not give
  * them, and no existing user or role is changed.
  */
-export function planAccessImport(source: EtcdAccess, destination: AccessInfo): AccessPlan {
+export function planAccessImport(source: EtcdAccess, destination: AccessInfo): AccessImportPlan {
   const notes: string[] = [];
   const roles: AuthChange[][] = [];
-  const grantable = new Set(["root"]);
+  const grantableRoles = new Set(["root"]);
   for (const [role, permissions] of source.roles) {
     const skipReason = roleSkipReason(role, source, destination);
     if (skipReason !== null) {
       notes.push(`skipped role ${JSON.stringify(role)} and its grants to users: ${skipReason}`);
       continue;
     }
-    grantable.add(role);
+    grantableRoles.add(role);
     if (role === "root" || destination.roles.some(({ name }) => name === role)) continue;
     const grants = permissions.map((permission): AuthChange => ({
       kind: "grantPermission",
@@ -105,7 +105,7 @@ export function planAccessImport(source: EtcdAccess, destination: AccessInfo): A
   }
   const users: AuthChange[][] = [];
   for (const [user, etcdRoles] of source.users) {
-    const grantedRoles = etcdRoles.filter((role) => grantable.has(role));
+    const grantedRoles = etcdRoles.filter((role) => grantableRoles.has(role));
     const existing = destination.users.find(({ name }) => name === user);
     const skipNotePrefix = `skipped user ${JSON.stringify(user)}`;
     if (!isAccessName(user)) {

@@ -144,7 +144,7 @@ function unreachableError(failures: ReadonlyMap<string, string>): CommandError {
 }
 
 /** Converts an error reply from etcd to a CommandError. Other errors are returned unchanged. */
-export function explainRefusal(error: unknown): unknown {
+export function etcdErrorToCommandError(error: unknown): unknown {
   if (!(error instanceof etcd.EtcdError)) return error;
   const what = `etcd refused: ${error.message.replace(/^etcdserver: /u, "")}`;
   if (error.code === etcd.Code.permissionDenied) {

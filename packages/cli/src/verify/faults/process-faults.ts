@@ -38,16 +38,22 @@ function nextVictims(
   { target, random }: FaultContext,
 ): FaultEvent | (Victims & { cluster: LocalCluster; shape: VictimGroup }) {
   const { cluster } = target;
-  const shape = victimGroups.next(random);
-  const chosen = chooseVictims(shape, target, random);
-  if (cluster !== null && typeof chosen !== "string") return { ...chosen, cluster, shape };
-  victimGroups.putBack(shape);
-  return { kind: "missed", shape, why: typeof chosen === "string" ? chosen : NOT_LOCAL_REASON };
+  const victimGroup = victimGroups.next(random);
+  const chosen = chooseVictims(victimGroup, target, random);
+  if (cluster !== null && typeof chosen !== "string") {
+    return { ...chosen, cluster, shape: victimGroup };
+  }
+  victimGroups.putBack(victimGroup);
+  return {
+    kind: "missed",
+    shape: victimGroup,
+    why: typeof chosen === "string" ? chosen : NOT_LOCAL_REASON,
+  };
 }
 
 /** Picks running nodes that belong to the given group, or returns the reason why there are none. */
 function chooseVictims(
-  shape: VictimGroup,
+  victimGroup: VictimGroup,
   { monitor, nodes }: FaultTarget,
   random: Dice,
 ): Victims | string {
@@ -57,7 +63,7 @@ function chooseVictims(
     .map(({ id }) => id)
     .filter((id) => nodes.some((node) => node.id === id));
   const leader = report.leader?.id ?? null;
-  switch (shape) {
+  switch (victimGroup) {
     case "leader":
       if (leader === null || !runningIds.includes(leader)) return "there is currently no leader";
       return { ids: [leader], text: `${leader}, the leader` };

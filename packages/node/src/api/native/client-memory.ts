@@ -160,7 +160,7 @@ export class ClientMemory implements CallerMemory {
 export class MemoryWait {
   readonly #memory: Pick<Account, "reserve">;
   readonly #use: MemoryUse;
-  readonly #wake: (refusal: MemoryRefusal | null) => void;
+  readonly #onWaitEnded: (refusal: MemoryRefusal | null) => void;
   #reservation: Reservation | null = null;
   #reservedBytes = 0;
   #refusal: MemoryRefusal | null = null;
@@ -168,11 +168,11 @@ export class MemoryWait {
   constructor(
     memory: Pick<Account, "reserve">,
     use: MemoryUse,
-    wake: (refusal: MemoryRefusal | null) => void,
+    onWaitEnded: (refusal: MemoryRefusal | null) => void,
   ) {
     this.#memory = memory;
     this.#use = use;
-    this.#wake = wake;
+    this.#onWaitEnded = onWaitEnded;
   }
 
   /**
@@ -184,7 +184,7 @@ export class MemoryWait {
     if (this.#reservation === null) this.#reservedBytes = bytes;
     this.#reservation ??= this.#memory.reserve(this.#use, bytes, (refusal) => {
       this.#refusal = refusal;
-      this.#wake(refusal);
+      this.#onWaitEnded(refusal);
     });
     const result = this.#refusal ?? (this.#reservation.isGranted ? "granted" : "wait");
     if (result !== "wait") this.cancel();

@@ -108,7 +108,7 @@ export class ClientWatches implements WatchSink, ReplySource {
    * Ends the watches whose caller has lost permission, and all watches if this member has stopped
    * keeping up with the cluster. Undelivered events are not sent.
    */
-  endUnauthorizedOrStuck(): void {
+  endWatchesIfUnauthorizedOrLagging(): void {
     const laggingMemberRefusal = this.#options.service.progress.readRefusal();
     for (const [requestId, watch] of this.#watches) {
       const refusal = watch.recheckPermission() ?? laggingMemberRefusal;
@@ -179,8 +179,8 @@ export class ClientWatches implements WatchSink, ReplySource {
       return "granted";
     }
     const result = this.#memoryWait.requestMemory(bytes);
-    const isFinal = typeof result === "string" || bytes > account.attainableBytes;
-    return isFinal ? result : this.#memoryWait.requestMemory(bytes);
+    const shouldNotRetry = typeof result === "string" || bytes > account.attainableBytes;
+    return shouldNotRetry ? result : this.#memoryWait.requestMemory(bytes);
   }
 
   /**

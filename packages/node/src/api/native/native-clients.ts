@@ -71,7 +71,7 @@ export class NativeClients {
     );
     const message = "the port is full, and this user holds the most connections";
     const client = {
-      ownerKind: () => memory.account.owner,
+      currentOwner: () => memory.account.owner,
       disconnect: () =>
         connection.destroy(new ConnectionError("overflow", connection.remoteAddress, { message })),
     };

@@ -267,7 +267,7 @@ export class NativeConnection implements ConnectionHandlers {
    * streams that can no longer be served, and checks the client's credentials again.
    */
   readonly #onAccessOrProgressChange = (): void => {
-    this.#watches.endUnauthorizedOrStuck();
+    this.#watches.endWatchesIfUnauthorizedOrLagging();
     this.#subscriptions.endUnauthorized();
     this.#gate.recheckCredentials();
   };
@@ -304,7 +304,7 @@ export class NativeConnection implements ConnectionHandlers {
     this.#subscriptions.close();
     this.#gate.close();
     this.#requestTimer?.close();
-    this.#options.service.access.removeListener(this.#onAccessOrProgressChange);
+    this.#options.service.access.removeRevocationListener(this.#onAccessOrProgressChange);
     this.#options.service.progress.removeListener(this.#onAccessOrProgressChange);
   }
 
@@ -331,13 +331,13 @@ export class NativeConnection implements ConnectionHandlers {
   #chargeAndHandle(request: UnaryRequest, refusalIfUnanswered?: Refusal): void {
     const { account } = this.#memory;
     const bytes = pendingBytes(request, this.#lastFrameBytes);
-    const isPrecharged = this.#lastFrameBytes > SMALL_BODY_BYTES && !account.isClosed;
-    const grantedBytes = isPrecharged ? Math.min(bytes, 2 * this.#lastFrameBytes) : 0;
-    const shortfall =
+    const hasMemoryGrant = this.#lastFrameBytes > SMALL_BODY_BYTES && !account.isClosed;
+    const grantedBytes = hasMemoryGrant ? Math.min(bytes, 2 * this.#lastFrameBytes) : 0;
+    const outOfMemoryRefusal =
       grantedBytes === bytes
         ? null
         : account.tryCharge("pending", bytes - grantedBytes, isEssential(request));
-    if (shortfall !== null) return this.#refuse(request.requestId, shortfall);
+    if (outOfMemoryRefusal !== null) return this.#refuse(request.requestId, outOfMemoryRefusal);
     if (grantedBytes > 0) account.charge("pending", grantedBytes);
     const valueBytes = request.type === "Put" ? request.value.length : 0;
     this.#pendingCount += 1;

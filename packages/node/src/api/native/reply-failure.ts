@@ -55,12 +55,12 @@ export function checkReplyFitsOlderClient(reply: TxnReply): Refusal | null {
 
 function countTransactionValues({ responses }: TransactionAnswer): number {
   return responses.reduce<number>(
-    (sum, step) => sum + countStepValues(step),
+    (sum, step) => sum + countOperationResultValues(step),
     MSGPACK_VALUES_PER_STEP.txn,
   );
 }
 
-function countStepValues(step: OperationAnswer): number {
+function countOperationResultValues(step: OperationAnswer): number {
   if (step.kind === "txn") return countTransactionValues(step);
   // `MSGPACK_VALUES_PER_STEP.put` counts one nil value for an absent `prevKv`. A record takes the
   // place of that nil, hence the `- 1`.

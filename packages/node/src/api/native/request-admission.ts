@@ -62,7 +62,7 @@ export class RequestAdmission implements FrameAdmission, StoppedReader {
   constructor(options: RequestAdmissionOptions) {
     this.#options = options;
     this.#memoryWait = new MemoryWait(options.memory.account, "requests", (memoryRefusal) =>
-      this.#onMemoryDecided(memoryRefusal),
+      this.#onMemoryGrantedOrRefused(memoryRefusal),
     );
   }
 
@@ -155,7 +155,7 @@ export class RequestAdmission implements FrameAdmission, StoppedReader {
     return "wait";
   }
 
-  #onMemoryDecided(memoryRefusal: Refusal | null): void {
+  #onMemoryGrantedOrRefused(memoryRefusal: Refusal | null): void {
     const { memory, clock, refuse } = this.#options;
     if (memoryRefusal !== null) memory.noteRefusal();
     if (!this.#awaitsMemory) {

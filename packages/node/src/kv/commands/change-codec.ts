@@ -17,7 +17,7 @@ import type {
   DecodedCommand,
   EnvelopeToEncode,
   KeyChange,
-  ListedChange,
+  BatchableChange,
   MixedChangeList,
 } from "./kv-command.ts";
 import { changeListOf, isValidKeySize, isValidValueSize } from "./kv-command.ts";
@@ -161,7 +161,7 @@ export function decodeChanges(data: Uint8Array): DecodedCommand {
   if (data[1] !== 1 || data[2] !== 0 || !Number.isSafeInteger(clusterTimeMs)) {
     return invalid("the header of the change list is invalid");
   }
-  const changes: ListedChange[] = [];
+  const changes: BatchableChange[] = [];
   for (let at = HEADER_BYTES; at < data.length;) {
     const from = at + LENGTH_BYTES;
     at = from + readUint32(data, from - LENGTH_BYTES);

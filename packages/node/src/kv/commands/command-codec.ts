@@ -84,9 +84,9 @@ function encodeWithPrincipals(
   envelope: EnvelopeToEncode,
   allocate: Allocate,
 ): Uint8Array {
-  const isChangeList = command.kind === "changes" || command.kind === "mixedChanges";
+  const isWriteBatch = command.kind === "changes" || command.kind === "mixedChanges";
   const anonymous = encodeAnonymous(command, envelope, allocate);
-  return withPrincipals(anonymous, isChangeList ? command.changes : [envelope], allocate);
+  return withPrincipals(anonymous, isWriteBatch ? command.changes : [envelope], allocate);
 }
 
 /**
@@ -198,10 +198,12 @@ export function withoutGuardedWrites(data: Uint8Array): Uint8Array {
 
 /** Decodes a command, and never throws. The key and value are views of `data`. */
 export function decodeCommand(data: Uint8Array): DecodedCommand {
-  return data[0] === TIMED_VERSION ? decodeTimed(data, decodeUntimed) : decodeUntimed(data);
+  return data[0] === TIMED_VERSION
+    ? decodeTimed(data, decodeWithoutWallTime)
+    : decodeWithoutWallTime(data);
 }
 
-function decodeUntimed(data: Uint8Array): DecodedCommand {
+function decodeWithoutWallTime(data: Uint8Array): DecodedCommand {
   return data[0] === PRINCIPALS_VERSION
     ? decodeWithPrincipals(data, decodeAnonymous)
     : decodeAnonymous(data);

@@ -36,7 +36,7 @@ export interface TransactionChange {
  * A change that can be batched with others in one log entry. Transactions can be batched only at
  * store level 4 or higher. The store level is the version of the cluster's data format.
  */
-export type ListedChange = (KeyChange | TransactionChange) & CommandEnvelope;
+export type BatchableChange = (KeyChange | TransactionChange) & CommandEnvelope;
 
 /** Several changes in one entry, applied in order. Each has its own session and revision. */
 export interface ChangeList {
@@ -51,11 +51,11 @@ export interface ChangeList {
  */
 export interface MixedChangeList {
   readonly kind: "mixedChanges";
-  readonly changes: readonly ListedChange[];
+  readonly changes: readonly BatchableChange[];
 }
 
 /** The command that applies `changes` in order. */
-export function changeListOf(changes: readonly ListedChange[]): ChangeList | MixedChangeList {
+export function changeListOf(changes: readonly BatchableChange[]): ChangeList | MixedChangeList {
   return changes.every((change) => change.kind !== "txn")
     ? { kind: "changes", changes }
     : { kind: "mixedChanges", changes };

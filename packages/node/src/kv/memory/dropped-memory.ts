@@ -83,15 +83,15 @@ function collectIncrementally(done: () => void): void {
     done();
   };
   const requestedAtMs = performance.now();
-  let doesNextCollectionCount = false;
+  let shouldEndAfterNextCollection = false;
   const observer = new PerformanceObserver((list) => {
     for (const entry of list.getEntries()) {
       const kind = entry.startTime < requestedAtMs ? null : kindOf(entry);
-      if (kind === GC_KIND_FULL_COLLECTION && doesNextCollectionCount) return end();
+      if (kind === GC_KIND_FULL_COLLECTION && shouldEndAfterNextCollection) return end();
       // A collection that ends before any start was seen was already in progress. Wait for the end
       // of the next collection.
       if (kind === GC_KIND_MARKING_START || kind === GC_KIND_FULL_COLLECTION) {
-        doesNextCollectionCount = true;
+        shouldEndAfterNextCollection = true;
       }
     }
   });

@@ -26,7 +26,7 @@ const SPARE_SLABS_MAX = 4;
  */
 const SPARE_MEMORY_FRACTION = 1 / 8;
 /** One compaction step examines at most this many key-value pairs. */
-const COMPACTION_STEP_MAX_VALUES = 16;
+const COMPACTION_STEP_MAX_PAIRS = 16;
 /** A compaction step ends once it has copied this many bytes. */
 const COMPACTION_STEP_MAX_BYTES = 32 * 1024;
 
@@ -170,7 +170,7 @@ export class ValueSlabs {
   /** A view of the value at `location`, valid until any value changes. */
   valueViewAt(location: number): Uint8Array {
     const slab = this.#slabAt(location);
-    if (slab.borrowedPair !== null) return slab.borrowedPair.subarray(this.keyBytesAt(location));
+    if (slab.borrowedPair !== null) return slab.borrowedPair.subarray(this.keyLengthAt(location));
     const offset = location % SLAB_BYTES;
     const start = offset + PAIR_HEADER_BYTES + slab.view.getUint32(offset + 4);
     return slab.bytes.subarray(start, start + slab.view.getUint32(offset + 8));
@@ -205,7 +205,7 @@ export class ValueSlabs {
    * Copies the start of the pair at `location` into `target`, at the offset `at`. No intermediate
    * subarray is created, because that would cost as much as the copy.
    */
-  copyPair(location: number, bytes: number, target: Uint8Array, at: number): void {
+  copyPair(location: number, byteCount: number, target: Uint8Array, at: number): void {
     const slab = this.#slabAt(location);
     const start = slab.borrowedPair === null ? (location % SLAB_BYTES) + PAIR_HEADER_BYTES : 0;
     (Buffer.prototype as Buffer).copy.call(
@@ -213,11 +213,11 @@ export class ValueSlabs {
       target,
       at,
       start,
-      start + bytes,
+      start + byteCount,
     );
   }
 
-  keyBytesAt(location: number): number {
+  keyLengthAt(location: number): number {
     return this.#slabAt(location).view.getUint32((location % SLAB_BYTES) + 4);
   }
 
@@ -281,9 +281,9 @@ export class ValueSlabs {
     if (slab === undefined) return;
     let bytesLeft = COMPACTION_STEP_MAX_BYTES;
     for (
-      let valuesLeft = COMPACTION_STEP_MAX_VALUES;
-      valuesLeft > 0 && bytesLeft > 0 && slab.liveBytes > 0;
-      valuesLeft--
+      let pairsLeft = COMPACTION_STEP_MAX_PAIRS;
+      pairsLeft > 0 && bytesLeft > 0 && slab.liveBytes > 0;
+      pairsLeft--
     ) {
       const offset = this.#compactionOffset;
       assert(offset < slab.end, "a slab has fewer live bytes than were counted");

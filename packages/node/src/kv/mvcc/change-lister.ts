@@ -201,7 +201,7 @@ export class ChangeLister {
     let nextKey = null as Uint8Array | null;
     const unscanned = visitRangeUntilWorkLimit(
       store,
-      { range, moment, endWork: this.#workLimit },
+      { range, moment, workLimit: this.#workLimit },
       (version) => {
         const { modRevision: revision, sub } = store.fieldsOf(version);
         const isSelected = revision >= fromRevision && revision <= this.#lastRevision;

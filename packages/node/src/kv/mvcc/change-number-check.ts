@@ -22,10 +22,10 @@ export class SubRevisionCheck {
   readonly #firstRevision: number;
   readonly #lastRevision: number;
   readonly #compactRevision: number;
-  readonly #arrivalCountsByChunk = new Map<number, Uint32Array>();
+  readonly #changeCountsByChunk = new Map<number, Uint32Array>();
   readonly #hashInput = new Float64Array(2);
-  readonly #hashAtCompaction = new StateHash();
-  readonly #hashAfterCompaction = new StateHash();
+  readonly #compactRevisionHash = new StateHash();
+  readonly #laterRevisionsHash = new StateHash();
   #totalChanges = 0;
 
   /** The changes belong to revisions `firstRevision` to `lastRevision`. */
@@ -40,7 +40,7 @@ export class SubRevisionCheck {
     // Expect at least one change per revision, except for the first revision, whose changes
     // compaction may have removed.
     return (
-      this.#hashAfterCompaction.isEmpty &&
+      this.#laterRevisionsHash.isEmpty &&
       this.#lastRevision - this.#firstRevision <= this.#totalChanges
     );
   }
@@ -50,35 +50,35 @@ export class SubRevisionCheck {
    * release 0.2.0: if that revision changed a key more than once, only the last change was saved.
    * No read could see the missing changes, so such a snapshot is accepted.
    */
-  get hasGapsAtCompaction(): boolean {
-    return !this.#hashAtCompaction.isEmpty;
+  get hasGapsInCompactRevision(): boolean {
+    return !this.#compactRevisionHash.isEmpty;
   }
 
   /** Records one change. Returns false if `revision` is out of range. */
-  add(revision: number, changeNumber: number): boolean {
+  add(revision: number, subRevision: number): boolean {
     if (revision < this.#firstRevision || revision > this.#lastRevision) return false;
     const offset = revision - this.#firstRevision;
-    const counts = this.#chunkOf(Math.floor(offset / REVISIONS_PER_CHUNK));
-    const arrivalPosition = counts[offset % REVISIONS_PER_CHUNK] ?? 0;
-    counts[offset % REVISIONS_PER_CHUNK] = arrivalPosition + 1;
+    const counts = this.#getOrCreateChunk(Math.floor(offset / REVISIONS_PER_CHUNK));
+    const changesReadBefore = counts[offset % REVISIONS_PER_CHUNK] ?? 0;
+    counts[offset % REVISIONS_PER_CHUNK] = changesReadBefore + 1;
     this.#totalChanges += 1;
-    if (changeNumber === arrivalPosition) return true;
+    if (subRevision === changesReadBefore) return true;
     const hash =
-      revision === this.#compactRevision ? this.#hashAtCompaction : this.#hashAfterCompaction;
+      revision === this.#compactRevision ? this.#compactRevisionHash : this.#laterRevisionsHash;
     const hashInput = this.#hashInput;
     hashInput[0] = revision;
-    hashInput[1] = changeNumber;
+    hashInput[1] = subRevision;
     hash.add(hashInput);
-    hashInput[1] = arrivalPosition;
+    hashInput[1] = changesReadBefore;
     hash.remove(hashInput);
     return true;
   }
 
-  #chunkOf(chunkIndex: number): Uint32Array {
-    const existingChunk = this.#arrivalCountsByChunk.get(chunkIndex);
+  #getOrCreateChunk(chunkIndex: number): Uint32Array {
+    const existingChunk = this.#changeCountsByChunk.get(chunkIndex);
     if (existingChunk !== undefined) return existingChunk;
     const counts = new Uint32Array(REVISIONS_PER_CHUNK);
-    this.#arrivalCountsByChunk.set(chunkIndex, counts);
+    this.#changeCountsByChunk.set(chunkIndex, counts);
     return counts;
   }
 }

@@ -36,11 +36,11 @@ export function countPart(
       };
       return false;
     }
-    if (leaf?.tally === null) {
-      leaf.tally = tallyLeaf(store, slots);
+    if (leaf?.liveKeyCache === null) {
+      leaf.liveKeyCache = tallyLeaf(store, slots);
       examined += slots.length;
     }
-    const tally = leaf?.tally ?? null;
+    const tally = leaf?.liveKeyCache ?? null;
     const canUseCachedCount = tally !== null && tally.validFromRevision <= revision;
     store.work += 1;
     count += canUseCachedCount ? tally.liveKeys : countAt(store, slots, point);

@@ -23,7 +23,7 @@ export interface RangeSizeBounds {
 }
 
 /** A cached count of a leaf's live (not deleted) keys. */
-export interface LiveKeyTally {
+export interface LiveKeyCache {
   readonly liveKeys: number;
   /** The last revision that created or deleted a key of the leaf. */
   readonly validFromRevision: number;
@@ -38,11 +38,11 @@ export interface LiveKeyTally {
  * The part of a leaf that is exposed to range reads, so that they can cache the leaf's count of
  * live keys. The cache is reset to null when a change to the leaf invalidates the count.
  */
-export interface TallyHolder {
-  tally: LiveKeyTally | null;
+export interface LiveKeyCacheHolder {
+  liveKeyCache: LiveKeyCache | null;
 }
 
-interface Leaf extends TallyHolder {
+interface Leaf extends LiveKeyCacheHolder {
   /** Lower bound of this leaf's keys, and upper bound of the previous leaf's. */
   readonly lowerBound: Uint8Array;
   readonly slots: Uint32Array;
@@ -66,7 +66,7 @@ export type KeyVisitor = (slot: number) => boolean;
  * Called for each leaf in a key range, with that leaf's slots in the range. Return false to stop.
  * `leaf` is null unless the whole leaf is in the range.
  */
-export type RunVisitor = (slots: Uint32Array, leaf: TallyHolder | null) => boolean;
+export type LeafSliceVisitor = (slots: Uint32Array, leaf: LiveKeyCacheHolder | null) => boolean;
 
 /**
  * A sorted index of the store's keys, kept outside the JavaScript heap. It holds each key's numeric
@@ -97,7 +97,7 @@ export class KeyOrder {
     leaf.slots.copyWithin(position + 1, position, leaf.count);
     leaf.slots[position] = slot;
     leaf.count += 1;
-    leaf.tally = null;
+    leaf.liveKeyCache = null;
     if (leaf.count === LEAF_MAX_KEYS) this.#split(leafIndex, false);
   }
 
@@ -107,13 +107,13 @@ export class KeyOrder {
     const leaf = this.#leafAt(leafIndex);
     leaf.slots[leaf.count] = slot;
     leaf.count += 1;
-    leaf.tally = null;
+    leaf.liveKeyCache = null;
     if (leaf.count === LEAF_MAX_KEYS) this.#split(leafIndex, true);
   }
 
   /** Call when a key changes between live and deleted while its slot stays in the leaf. */
-  invalidateTally(key: Uint8Array): void {
-    this.#leafAt(this.#leafIndexOf(key)).tally = null;
+  invalidateLiveKeyCache(key: Uint8Array): void {
+    this.#leafAt(this.#leafIndexOf(key)).liveKeyCache = null;
   }
 
   /**
@@ -168,7 +168,7 @@ export class KeyOrder {
    * Visits the keys from `key` up to `end`, or to the last key if `end` is null. Calls `visit` once
    * per leaf, with that leaf's slots in the range. Skips leaves that have no such slots.
    */
-  visitRuns(key: Uint8Array, end: Uint8Array | null, visit: RunVisitor): void {
+  visitLeafSlices(key: Uint8Array, end: Uint8Array | null, visit: LeafSliceVisitor): void {
     const firstLeafIndex = this.#leafIndexOf(key);
     const lastLeafIndex = end === null ? this.#leaves.length - 1 : this.#leafIndexOf(end);
     for (let leafIndex = firstLeafIndex; leafIndex <= lastLeafIndex; leafIndex++) {
@@ -199,7 +199,7 @@ export class KeyOrder {
         leafIndex === lastLeafIndex && end !== null ? this.#positionIn(leaf, end) : leaf.count;
       const count = Math.max(0, to - from);
       slotCount += count;
-      liveKeyCount += Math.min(count, leaf.tally?.liveKeys ?? count);
+      liveKeyCount += Math.min(count, leaf.liveKeyCache?.liveKeys ?? count);
     }
     return { leaves, slotCount, liveKeyCount };
   }
@@ -256,5 +256,5 @@ export class KeyOrder {
 }
 
 function newLeaf(lowerBound: Uint8Array): Leaf {
-  return { lowerBound, slots: new Uint32Array(LEAF_MAX_KEYS), count: 0, tally: null };
+  return { lowerBound, slots: new Uint32Array(LEAF_MAX_KEYS), count: 0, liveKeyCache: null };
 }

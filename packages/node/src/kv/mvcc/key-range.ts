@@ -56,7 +56,7 @@ export function visitRange(
   moment: RevisionPoint,
   visit: VersionVisitor,
 ): void {
-  visitRangeUntilWorkLimit(store, { range, moment, endWork: Infinity }, visit);
+  visitRangeUntilWorkLimit(store, { range, moment, workLimit: Infinity }, visit);
 }
 
 /**
@@ -71,11 +71,7 @@ export function visitRange(
  */
 export function visitRangeUntilWorkLimit(
   store: VersionStore,
-  {
-    range,
-    moment,
-    endWork: workLimit,
-  }: { range: KeyRange; moment: RevisionPoint; endWork: number },
+  { range, moment, workLimit }: { range: KeyRange; moment: RevisionPoint; workLimit: number },
   visit: VersionVisitor,
 ): KeyRange | null {
   if (isOneKey(range)) {
@@ -86,9 +82,11 @@ export function visitRangeUntilWorkLimit(
   const lastFullRevision = moment.sub === Infinity ? moment.revision : moment.revision - 1;
   let remainingRange: KeyRange | null = null;
   store.visitRuns(range.key, endOf(range), (slots, leaf) => {
-    const tally = leaf?.tally ?? null;
+    const leafSummary = leaf?.liveKeyCache ?? null;
     const cachedLiveSlots =
-      tally !== null && tally.validFromRevision <= lastFullRevision ? tally.sparseLiveSlots : null;
+      leafSummary !== null && leafSummary.validFromRevision <= lastFullRevision
+        ? leafSummary.sparseLiveSlots
+        : null;
     const candidates = cachedLiveSlots ?? slots;
     let absentKeyCount = 0;
     store.work += WORK_PER_LEAF;
@@ -104,8 +102,8 @@ export function visitRangeUntilWorkLimit(
       };
       return false;
     }
-    if (leaf?.tally === null && 2 * absentKeyCount > slots.length) {
-      leaf.tally = tallyLeaf(store, slots);
+    if (leaf?.liveKeyCache === null && 2 * absentKeyCount > slots.length) {
+      leaf.liveKeyCache = tallyLeaf(store, slots);
     }
     return true;
   });

@@ -1,11 +1,11 @@
-import type { LiveKeyTally } from "./key-order.ts";
+import type { LiveKeyCache } from "./key-order.ts";
 import type { VersionStore } from "./version-store.ts";
 
 /**
  * Counts the live (not deleted) keys in one leaf of the sorted key index. `slots` must hold the
  * numeric ids of all the leaf's keys.
  */
-export function tallyLeaf(store: VersionStore, slots: Uint32Array): LiveKeyTally {
+export function tallyLeaf(store: VersionStore, slots: Uint32Array): LiveKeyCache {
   const liveSlots: number[] = [];
   let lastCreateOrDelete = 0;
   for (const slot of slots) {

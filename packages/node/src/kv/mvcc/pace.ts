@@ -35,7 +35,7 @@ export class Pacer {
     for (let rest: KeyRange | null = range; ; yield) {
       rest = visitRangeUntilWorkLimit(
         this.#store,
-        { range: rest, moment, endWork: this.#yieldAtWork },
+        { range: rest, moment, workLimit: this.#yieldAtWork },
         visitor,
       );
       if (rest === null) return;

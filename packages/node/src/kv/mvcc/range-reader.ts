@@ -108,15 +108,17 @@ export function selectPart(
   if (selection.countOnly && !isOneKey(selection)) {
     return { kvs: [], ...countPart(store, selection, revision, PART_KEYS_MAX) };
   }
-  const revisionPoint = { revision, sub: Infinity };
+  const endOfRevision = { revision, sub: Infinity };
   const isByKey = sortTarget === "key" || sortOrder === "none";
   const part = new PartCollector(store, selection, isByKey ? limit : 0);
   const isDescending = isByKey && sortOrder === "descend";
   const rest = isDescending
-    ? visitDescending(store, selection, revisionPoint, part)
-    : visitAscending(store, selection, revisionPoint, part);
-  const selectedVersions = isByKey ? part.versions : sortAndLimit(store, selection, part.versions);
-  store.work += SORT_WORK_PER_RECORD * part.versions.length;
+    ? visitDescending(store, selection, endOfRevision, part)
+    : visitAscending(store, selection, endOfRevision, part);
+  const selectedVersions = isByKey
+    ? part.versionIds
+    : sortAndLimit(store, selection, part.versionIds);
+  store.work += SORT_WORK_PER_RECORD * part.versionIds.length;
   const countBeyondLimit =
     rest !== null && part.isAtLimit && selection.countsRest === true
       ? countPart(store, rest, revision, PART_KEYS_MAX - part.scannedKeys)
@@ -129,7 +131,7 @@ export function selectPart(
 
 /** Collects the records of one part, and tracks whether the part is full. */
 class PartCollector {
-  readonly versions: number[] = [];
+  readonly versionIds: number[] = [];
   count = 0;
   scannedKeys = 0;
   readonly #store: VersionStore;
@@ -144,7 +146,7 @@ class PartCollector {
   }
 
   get isAtLimit(): boolean {
-    return this.#limit > 0 && this.versions.length >= this.#limit;
+    return this.#limit > 0 && this.versionIds.length >= this.#limit;
   }
 
   get isFull(): boolean {
@@ -161,7 +163,7 @@ class PartCollector {
     this.count += 1;
     const { countOnly, keysOnly, sortTarget } = this.#selection;
     if (countOnly || !passesFilters(this.#store, this.#selection, version)) return;
-    this.versions.push(version);
+    this.versionIds.push(version);
     const isKeyOnly = keysOnly && sortTarget !== "value";
     this.#bytes += isKeyOnly ? this.#store.keyOf(version).length : this.#store.bytesOf(version);
   }

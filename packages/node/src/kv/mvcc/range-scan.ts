@@ -29,7 +29,7 @@ const WORK_PER_SEEK = 16;
 /** Comparing this many bytes takes as long as scanning a key. */
 const BYTES_PER_WORK_UNIT = 2048;
 
-const NO_VERSIONS = new Uint32Array(0);
+const EMPTY_SLOT_LIST = new Uint32Array(0);
 
 /** Counts work in units of one scanned key, and signals when it is time to yield. */
 export class WorkCounter {
@@ -66,11 +66,11 @@ export function* scanCompare(
     isFull: false,
     isEmpty: true,
     isSatisfied: true,
-    add(version: number): void {
+    add(slot: number): void {
       workCounter.total += workPerKey;
-      if (version !== NO_SLOT) {
+      if (slot !== NO_SLOT) {
         this.isEmpty = false;
-        this.isSatisfied = satisfies(compare, store, version);
+        this.isSatisfied = satisfies(compare, store, slot);
       }
       this.isFull = !this.isSatisfied || workCounter.isStepOver;
     },
@@ -95,7 +95,7 @@ export class RangeScan {
   /** Whether the limit left out records. */
   more = false;
   /** The slot numbers of the selected records, in result order. */
-  versions: Uint32Array = NO_VERSIONS;
+  versions: Uint32Array = EMPTY_SLOT_LIST;
   readonly #store: VersionStore;
   readonly #endOfRevision: RevisionPoint;
   readonly #workCounter: WorkCounter;
@@ -167,11 +167,9 @@ export class RangeScan {
     let length = 0;
     const visitor = {
       isFull: false,
-      add(version: number): void {
+      add(slot: number): void {
         workCounter.total += 1;
-        if (version !== NO_SLOT && passesFilters(store, selection, version)) {
-          found[length++] = version;
-        }
+        if (slot !== NO_SLOT && passesFilters(store, selection, slot)) found[length++] = slot;
         this.isFull = length === found.length || workCounter.isStepOver;
       },
     };
@@ -193,12 +191,12 @@ export class RangeScan {
    * A bottom-up merge sort, in which ties stay in key order. Each merged run is truncated to
    * `#recordsMax`, since later records cannot be in the result.
    */
-  *#sort(versions: Uint32Array): Steps<Uint32Array> {
+  *#sort(slots: Uint32Array): Steps<Uint32Array> {
     const { sortTarget, sortOrder } = this.selection;
-    const [store, max, { length }] = [this.#store, this.#recordsMax, versions];
+    const [store, max, { length }] = [this.#store, this.#recordsMax, slots];
     const compare = comparisonBy(store, sortTarget);
     const direction = sortOrder === "descend" ? -1 : 1;
-    let from = versions;
+    let from = slots;
     let to: Uint32Array = new Uint32Array(length);
     for (let width = 1; width < length; width *= 2) {
       const runLength = Math.min(width, max);

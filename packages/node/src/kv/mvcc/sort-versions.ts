@@ -172,24 +172,24 @@ function fitsInOneStep(store: SizedSource, versions: readonly number[]): boolean
  * Returns the `count` versions with the smallest sort keys, sorted. Ties keep their input order. It
  * never sorts more than `2 * count` versions at a time.
  */
-function selectSmallest<Rank>(
+function selectSmallest<SortKey>(
   versions: readonly number[],
   count: number,
-  rankOf: (version: number) => Rank,
-  compare: (a: Rank, b: Rank) => number,
+  sortKeyOf: (version: number) => SortKey,
+  compare: (a: SortKey, b: SortKey) => number,
 ): number[] {
-  const kept: { readonly version: number; readonly rank: Rank }[] = [];
+  const kept: { readonly version: number; readonly sortKey: SortKey }[] = [];
   const sortAndTruncate = (): void => {
-    kept.sort((a, b) => compare(a.rank, b.rank));
+    kept.sort((a, b) => compare(a.sortKey, b.sortKey));
     kept.length = count;
   };
-  let cutoffRank: Rank | undefined;
+  let cutoffSortKey: SortKey | undefined;
   for (const version of versions) {
-    const rank = rankOf(version);
-    if (cutoffRank !== undefined && compare(rank, cutoffRank) >= 0) continue;
-    if (kept.push({ version, rank }) < 2 * count) continue;
+    const sortKey = sortKeyOf(version);
+    if (cutoffSortKey !== undefined && compare(sortKey, cutoffSortKey) >= 0) continue;
+    if (kept.push({ version, sortKey }) < 2 * count) continue;
     sortAndTruncate();
-    cutoffRank = kept.at(-1)?.rank;
+    cutoffSortKey = kept.at(-1)?.sortKey;
   }
   sortAndTruncate();
   return kept.map(({ version }) => version);

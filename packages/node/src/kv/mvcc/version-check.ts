@@ -49,7 +49,7 @@ export interface VersionTotals {
   readonly putBytes: number;
   /**
    * Whether the snapshot contains only some of the changes that were made at revision
-   * `compactRevision`. See {@link SubRevisionCheck.hasGapsAtCompaction}.
+   * `compactRevision`. See {@link SubRevisionCheck.hasGapsInCompactRevision}.
    */
   readonly hasGapsAtCompaction: boolean;
 }
@@ -67,7 +67,7 @@ export class VersionCheck {
   readonly #subRevisionCheck: SubRevisionCheck;
   readonly #hashInput = new VersionHashInput();
   readonly #lastKey = new Uint8Array(KEY_MAX_BYTES);
-  #lastKeyBytes = 0;
+  #lastKeyLength = 0;
   #lastPairBytes = 0;
   #lastRevision = 0;
   #lastSubRevision = 0;
@@ -98,30 +98,30 @@ export class VersionCheck {
   add(batch: VersionBatch): Uint8Array {
     const { bytes, view, count, rowsAt, rowBytes, at, end } = batch;
     if (this.#isFirstOfKey.length < count) this.#isFirstOfKey = new Uint8Array(count);
-    let pairAt = at;
+    let pairOffset = at;
     for (let rowIndex = 0; rowIndex < count; rowIndex++) {
-      const rowAt = rowsAt + rowIndex * rowBytes;
-      if (!this.#isValidPair(view, pairAt, end) || !hasSafeNumbers(view, rowAt)) {
+      const rowOffset = rowsAt + rowIndex * rowBytes;
+      if (!this.#isValidPair(view, pairOffset, end) || !hasSafeNumbers(view, rowOffset)) {
         throw damagedSnapshotError("a version is malformed");
       }
-      const keyBytes = view.getUint32(pairAt + 4);
-      const pairBytes = keyBytes + view.getUint32(pairAt + 8);
-      const revision = getUint64(view, rowAt + 8);
-      const subRevision = view.getUint32(rowAt + 40);
-      const startsKey = this.#advanceToKey(bytes, pairAt + PAIR_HEADER_BYTES, keyBytes);
-      if (startsKey) this.#endKey();
+      const keyBytes = view.getUint32(pairOffset + 4);
+      const pairBytes = keyBytes + view.getUint32(pairOffset + 8);
+      const revision = getUint64(view, rowOffset + 8);
+      const subRevision = view.getUint32(rowOffset + 40);
+      const isNewKey = this.#advanceToKey(bytes, pairOffset + PAIR_HEADER_BYTES, keyBytes);
+      if (isNewKey) this.#endKey();
       else if (!this.#isAfterLastVersion(revision, subRevision)) {
         throw damagedSnapshotError(OUT_OF_ORDER);
       }
-      this.#isFirstOfKey[rowIndex] = startsKey ? 1 : 0;
-      const isDeletion = getUint64(view, rowAt + 16) === 0;
+      this.#isFirstOfKey[rowIndex] = isNewKey ? 1 : 0;
+      const isDeletion = getUint64(view, rowOffset + 16) === 0;
       this.#lastHashInput = isDeletion
         ? null
-        : this.#hashInput.fromSnapshotRow(batch, rowAt, keyBytes);
+        : this.#hashInput.fromSnapshotRow(batch, rowOffset, keyBytes);
       this.#recordVersion(revision, subRevision, pairBytes);
-      pairAt += storedPairBytes(pairBytes);
+      pairOffset += storedPairBytes(pairBytes);
     }
-    if (pairAt !== end) throw damagedSnapshotError("a version is malformed");
+    if (pairOffset !== end) throw damagedSnapshotError("a version is malformed");
     return this.#isFirstOfKey;
   }
 
@@ -147,18 +147,20 @@ export class VersionCheck {
       oldVersionBytes: this.#totalBytes - this.#payloadBytes,
       deletionBytes: this.#deletionBytes,
       putBytes: this.#putBytes,
-      hasGapsAtCompaction: this.#subRevisionCheck.hasGapsAtCompaction,
+      hasGapsAtCompaction: this.#subRevisionCheck.hasGapsInCompactRevision,
     };
   }
 
-  #isValidPair(view: DataView, at: number, end: number): boolean {
-    if (at + PAIR_HEADER_BYTES > end || view.getUint32(at) !== this.#versionCount) return false;
-    const keyBytes = view.getUint32(at + 4);
-    const valueBytes = view.getUint32(at + 8);
+  #isValidPair(view: DataView, pairOffset: number, end: number): boolean {
+    if (pairOffset + PAIR_HEADER_BYTES > end || view.getUint32(pairOffset) !== this.#versionCount) {
+      return false;
+    }
+    const keyBytes = view.getUint32(pairOffset + 4);
+    const valueBytes = view.getUint32(pairOffset + 8);
     return (
       isValidKeySize(keyBytes) &&
       isValidValueSize(valueBytes) &&
-      at + storedPairBytes(keyBytes + valueBytes) <= end
+      pairOffset + storedPairBytes(keyBytes + valueBytes) <= end
     );
   }
 
@@ -166,18 +168,18 @@ export class VersionCheck {
    * Checks that this key is in order, and stores it as `#lastKey`. Returns whether it differs from
    * the previous key.
    */
-  #advanceToKey(bytes: Uint8Array, keyAt: number, keyBytes: number): boolean {
+  #advanceToKey(bytes: Uint8Array, keyOffset: number, keyBytes: number): boolean {
     const last = this.#lastKey;
-    const shorterKeyBytes = Math.min(keyBytes, this.#lastKeyBytes);
+    const shorterKeyBytes = Math.min(keyBytes, this.#lastKeyLength);
     let at = 0;
-    while (at < shorterKeyBytes && last[at] === bytes[keyAt + at]) at++;
+    while (at < shorterKeyBytes && last[at] === bytes[keyOffset + at]) at++;
     const order =
       at < shorterKeyBytes
-        ? (bytes[keyAt + at] ?? 0) - (last[at] ?? 0)
-        : keyBytes - this.#lastKeyBytes;
+        ? (bytes[keyOffset + at] ?? 0) - (last[at] ?? 0)
+        : keyBytes - this.#lastKeyLength;
     if (order < 0) throw damagedSnapshotError(OUT_OF_ORDER);
-    for (; at < keyBytes; at++) last[at] = bytes[keyAt + at] ?? 0;
-    this.#lastKeyBytes = keyBytes;
+    for (; at < keyBytes; at++) last[at] = bytes[keyOffset + at] ?? 0;
+    this.#lastKeyLength = keyBytes;
     return order > 0;
   }
 
@@ -221,7 +223,8 @@ export class VersionCheck {
  * Whether the row's two revisions and its version number are all below 2^53, and so are safe
  * JavaScript integers.
  */
-function hasSafeNumbers(view: DataView, at: number): boolean {
-  const highWords = view.getUint32(at) | view.getUint32(at + 8) | view.getUint32(at + 16);
+function hasSafeNumbers(view: DataView, rowOffset: number): boolean {
+  const highWords =
+    view.getUint32(rowOffset) | view.getUint32(rowOffset + 8) | view.getUint32(rowOffset + 16);
   return highWords >>> 21 === 0;
 }

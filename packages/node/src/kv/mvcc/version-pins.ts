@@ -68,7 +68,7 @@ interface PinnedStore {
  */
 export class VersionPins {
   /** The number of versions that are compacted but still pinned. */
-  pinnedOnlyCount = 0;
+  compactedPinnedCount = 0;
   readonly #store: PinnedStore;
   readonly #free: (version: number) => void;
   /** Pin counts by version, in chunks that are allocated at first use. */
@@ -84,7 +84,7 @@ export class VersionPins {
     { readonly supersededBytes: number; readonly changesEnd: number }
   >();
   /** The total size of the versions that are compacted but still pinned. */
-  #retainedBytes = 0;
+  #compactedPinnedBytes = 0;
   #chargedBytes = 0;
 
   constructor(store: PinnedStore, free: (version: number) => void) {
@@ -136,8 +136,8 @@ export class VersionPins {
     const count = (counts[indexInChunk] ?? 0) - 1;
     counts[indexInChunk] = count === DROPPED_FROM_HISTORY_FLAG ? 0 : count;
     if (count !== DROPPED_FROM_HISTORY_FLAG) return false;
-    this.pinnedOnlyCount -= 1;
-    this.#retainedBytes -= VERSION_OVERHEAD_BYTES + this.#store.bytesOf(version);
+    this.compactedPinnedCount -= 1;
+    this.#compactedPinnedBytes -= VERSION_OVERHEAD_BYTES + this.#store.bytesOf(version);
     this.#free(version);
     return true;
   }
@@ -149,8 +149,8 @@ export class VersionPins {
     const count = counts?.[indexInChunk] ?? 0;
     if (counts === undefined || count === 0) return this.#free(version);
     counts[indexInChunk] = count + DROPPED_FROM_HISTORY_FLAG;
-    this.pinnedOnlyCount += 1;
-    this.#retainedBytes += VERSION_OVERHEAD_BYTES + this.#store.bytesOf(version);
+    this.compactedPinnedCount += 1;
+    this.#compactedPinnedBytes += VERSION_OVERHEAD_BYTES + this.#store.bytesOf(version);
   }
 
   /**
@@ -169,9 +169,9 @@ export class VersionPins {
       const overheadBytes =
         VERSION_OVERHEAD_BYTES * (this.#store.changes.end - atScanStart.changesEnd);
       const grownBytes = supersededBytes - atScanStart.supersededBytes + overheadBytes;
-      const isPastAllowance =
+      const isBlockedOrTooSlow =
         scanningReader.isWaiting || grownBytes > SCAN_HISTORY_GROWTH_MAX_BYTES;
-      if (isPastAllowance && storeBytes + overheadBytes > scanningReader.storeMaxBytes) {
+      if (isBlockedOrTooSlow && storeBytes + overheadBytes > scanningReader.storeMaxBytes) {
         scanningReader.lose("compacted");
       } else limit = Math.min(limit, scanningReader.oldestRevision + 1);
     }
@@ -180,7 +180,7 @@ export class VersionPins {
 
   /** Updates the memory charged to readers. Call after versions were dropped or unpinned. */
   updateCharges(): void {
-    const changedBytes = Math.abs(this.#retainedBytes - this.#chargedBytes);
+    const changedBytes = Math.abs(this.#compactedPinnedBytes - this.#chargedBytes);
     if (changedBytes >= CHARGE_STEP_BYTES) this.#chargeReaders();
   }
 
@@ -190,7 +190,7 @@ export class VersionPins {
    * charged, starting with the one that has gone longest without progress.
    */
   #chargeReaders(): void {
-    let unchargedBytes = this.#retainedBytes;
+    let unchargedBytes = this.#compactedPinnedBytes;
     this.#chargedBytes = unchargedBytes;
     for (const reader of this.#readers) {
       const isCompacted = reader.oldestRevision < this.#store.compactRevision;

@@ -8,7 +8,7 @@ import { CompactedDeletes, WORK_PER_SUMMARIZED_DELETE } from "./compacted-delete
 import type { HashSeed } from "./key-hash.ts";
 import { digestOf, keyHash } from "./key-hash.ts";
 import { KeyIndex } from "./key-index.ts";
-import type { RangeSizeBounds, KeyVisitor, RunVisitor } from "./key-order.ts";
+import type { RangeSizeBounds, KeyVisitor, LeafSliceVisitor } from "./key-order.ts";
 import { KeyOrder } from "./key-order.ts";
 import { KeyTable } from "./key-table.ts";
 import { NO_STAMP, type Stamp } from "../primitives/stamp.ts";
@@ -162,7 +162,7 @@ export class VersionStore {
   get oldVersionCount(): number {
     return (
       this.#totalsBeforeHiddenWrites?.oldVersionCount ??
-      this.#versions.count - this.#keyCount - this.pins.pinnedOnlyCount
+      this.#versions.count - this.#keyCount - this.pins.compactedPinnedCount
     );
   }
 
@@ -332,8 +332,8 @@ export class VersionStore {
    * Like {@link visitFrom}, but passes `visit` a run of consecutive keys' slots at a time, and
    * stops at `end`. A null `end` means no upper bound.
    */
-  visitRuns(key: Uint8Array, end: Uint8Array | null, visit: RunVisitor): void {
-    this.#keyOrder.visitRuns(key, end, visit);
+  visitRuns(key: Uint8Array, end: Uint8Array | null, visit: LeafSliceVisitor): void {
+    this.#keyOrder.visitLeafSlices(key, end, visit);
   }
 
   /** Upper bounds on the size of the range from `key` to `end`. */
@@ -379,7 +379,7 @@ export class VersionStore {
   }
 
   keyBytesOf(version: number): number {
-    return this.#values.keyBytesAt(this.#versions.locationOf(version));
+    return this.#values.keyLengthAt(this.#versions.locationOf(version));
   }
 
   /** A view of the value, valid until the store next changes. */
@@ -448,7 +448,7 @@ export class VersionStore {
       this.#index.add(keySlot, hash);
       this.#keyOrder.add(keySlot, key);
     } else if (isNew) {
-      this.#keyOrder.invalidateTally(key);
+      this.#keyOrder.invalidateLiveKeyCache(key);
     }
     return isNew;
   }
@@ -456,7 +456,7 @@ export class VersionStore {
   /** Deletes an existing key, given its newest version. */
   delete(version: number, { revision, sub }: RevisionPoint): void {
     const key = this.keyOf(version);
-    this.#keyOrder.invalidateTally(key);
+    this.#keyOrder.invalidateLiveKeyCache(key);
     this.#add({ key, value: NO_BYTES }, version, {
       createRevision: 0,
       modRevision: revision,

@@ -111,9 +111,9 @@ export class VersionTable {
     view.setUint32(at + 48, row.getUint32(rowOffset + 32));
     view.setUint32(at + 52, row.getUint32(rowOffset + 36));
     view.setUint32(at + 56, row.getUint32(rowOffset + 40));
-    const isStamped = rowBytes === STAMPED_ROW_BYTES;
-    view.setUint32(at + 60, isStamped ? row.getUint32(rowOffset + STAMP_OFFSET) : 0);
-    view.setUint32(at + 64, isStamped ? row.getUint32(rowOffset + STAMP_OFFSET + 4) : 0);
+    const hasTimeAndUser = rowBytes === STAMPED_ROW_BYTES;
+    view.setUint32(at + 60, hasTimeAndUser ? row.getUint32(rowOffset + STAMP_OFFSET) : 0);
+    view.setUint32(at + 64, hasTimeAndUser ? row.getUint32(rowOffset + STAMP_OFFSET + 4) : 0);
     return slot;
   }
 

@@ -83,7 +83,7 @@ export class KvRestorer implements StateRestorer {
   readonly #application: ApplicationTarget;
   #hasApplication = false;
   readonly #blocks = new BlockReader({
-    onPreamble: (view) => (this.#state.level = readLevel(view)),
+    onPreamble: (view) => (this.#state.level = readStoreLevel(view)),
     onBlockHeader: () => {
       if (this.#summary !== null) throw damagedSnapshotError("bytes follow the trailer");
     },
@@ -418,7 +418,7 @@ function readSingleVersion(reader: RecordReader): SingleVersion {
  * Reads the start of a snapshot, and returns its store level: the version of the cluster's data
  * format.
  */
-function readLevel(view: DataView): StoreLevel {
+function readStoreLevel(view: DataView): StoreLevel {
   if (view.getUint32(0) !== MAGIC) {
     throw new KvSnapshotError("foreign", "the data is not a snapshot of a key-value store");
   }

@@ -119,10 +119,11 @@ export class KvSnapshot implements StateSnapshot {
    * whole state.
    */
   #block: BlockBuilder | null = null;
-  readonly #sessionPreimages: Uint8Array[] = [];
-  #nextPreimageIndex = 0;
+  readonly #savedSessions: Uint8Array[] = [];
+  #nextSavedSessionIndex = 0;
   readonly #onEnd: () => void;
-  readonly #beforeSessionChange = (session: Session): void => this.#savePreimage(session);
+  readonly #beforeSessionChange = (session: Session): void =>
+    this.#saveSessionBeforeChange(session);
 
   /**
    * @param application the state of the embedding application, or null.
@@ -175,7 +176,7 @@ export class KvSnapshot implements StateSnapshot {
     this.#block ??= new BlockBuilder(Math.min(targetBytes, FIRST_BLOCK_BYTES));
     const block = this.#block;
     block.begin(0);
-    this.#writePreimages(block, targetBytes);
+    this.#writeSavedSessions(block, targetBytes);
     if (this.#stage === "leases") this.#writeLeases(block, targetBytes);
     if (this.#stage === "sessions") this.#writeSessions(block, targetBytes);
     if (this.#stage === "keys") this.#writeKeys(block, targetBytes);
@@ -205,7 +206,7 @@ export class KvSnapshot implements StateSnapshot {
       (listener) => listener !== this.#beforeSessionChange,
     );
     this.#unwrittenReplies.length = 0;
-    this.#sessionPreimages.length = 0;
+    this.#savedSessions.length = 0;
     this.#application?.release();
     this.#onEnd();
   }
@@ -232,18 +233,18 @@ export class KvSnapshot implements StateSnapshot {
     return block.finishBlock();
   }
 
-  #writePreimages(block: BlockBuilder, targetBytes: number): void {
+  #writeSavedSessions(block: BlockBuilder, targetBytes: number): void {
     while (
       block.bodyBytes < targetBytes &&
-      this.#nextPreimageIndex < this.#sessionPreimages.length
+      this.#nextSavedSessionIndex < this.#savedSessions.length
     ) {
-      const record = this.#sessionPreimages[this.#nextPreimageIndex];
+      const record = this.#savedSessions[this.#nextSavedSessionIndex];
       if (record !== undefined) block.append(record);
-      this.#nextPreimageIndex += 1;
+      this.#nextSavedSessionIndex += 1;
     }
-    if (this.#nextPreimageIndex < this.#sessionPreimages.length) return;
-    this.#sessionPreimages.length = 0;
-    this.#nextPreimageIndex = 0;
+    if (this.#nextSavedSessionIndex < this.#savedSessions.length) return;
+    this.#savedSessions.length = 0;
+    this.#nextSavedSessionIndex = 0;
   }
 
   #writeLeases(block: BlockBuilder, targetBytes: number): void {
@@ -297,7 +298,7 @@ export class KvSnapshot implements StateSnapshot {
     if (this.#isLevel1) for (const version of blockVersions) this.#writeLevel1Key(block, version);
     else if (blockVersions.length > 0) this.#writeVersions(block, blockVersions);
     const isEnd = this.#nextKey === null && this.#keyVersions.length === 0;
-    if (isEnd && this.#sessionPreimages.length === 0) this.#stage = "application";
+    if (isEnd && this.#savedSessions.length === 0) this.#stage = "application";
   }
 
   /**
@@ -422,7 +423,7 @@ export class KvSnapshot implements StateSnapshot {
     }
   }
 
-  #savePreimage(session: Session): void {
+  #saveSessionBeforeChange(session: Session): void {
     const { id, lastActiveIndex, responses } = session;
     const isWritten =
       lastActiveIndex < this.#sessionsWrittenBeforeIndex || this.#writtenSessionIds.has(id);
@@ -432,7 +433,7 @@ export class KvSnapshot implements StateSnapshot {
     );
     writeSession(body, session);
     this.#writeOwner(body, session.owner);
-    this.#sessionPreimages.push(body.body());
+    this.#savedSessions.push(body.body());
   }
 
   #writeTrailer(block: BlockBuilder): void {

@@ -14,7 +14,7 @@ type LeaseState = Pick<KvState, "leases" | "versions">;
 
 const SHOWN_KEY_MAX_BYTES = 80;
 /** The estimated CPU cost of checking one key. ports/work.ts defines the unit. */
-const KEY_CHECK_WORK = 8;
+const KEY_CHECK_CPU_COST = 8;
 
 /**
  * Listing leases requires a permission check on every leased key. This error is returned when there
@@ -26,7 +26,7 @@ const TOO_MANY_LEASED_KEYS: StoreRefusal = {
 };
 
 /**
- * Cached results of {@link coversAllLeases}. `changeLogEnd` is the end position of the store's
+ * Cached results of {@link permitsEveryLeasedKey}. `changeLogEnd` is the end position of the store's
  * change log when the results were computed. A write moves that position, which invalidates the
  * results.
  */
@@ -105,9 +105,9 @@ function isGranted(state: LeaseState, rights: Rights, permission: RequiredPermis
     case "role":
       return rights.hasRole(permission.role);
     case "readLease":
-      return coversLease(state, readable, permission.leaseId);
+      return permitsEveryKeyOfLease(state, readable, permission.leaseId);
     case "readAllLeases":
-      return readable.coversAll || coversAllLeases(state, readable);
+      return readable.coversAll || permitsEveryLeasedKey(state, readable);
     case "renewLease":
       // The lease's owner may always renew it. Otherwise another user could prevent renewals by
       // attaching a key that the owner may not write.
@@ -125,19 +125,19 @@ function isGranted(state: LeaseState, rights: Rights, permission: RequiredPermis
  */
 function mayWriteLease(state: LeaseState, rights: Rights, id: LeaseId): boolean {
   const { leases } = state;
-  if (leases.keySlotsOf(id).size > 0) return coversLease(state, rights.writable, id);
+  if (leases.keySlotsOf(id).size > 0) return permitsEveryKeyOfLease(state, rights.writable, id);
   const owner = leases.find(id)?.owner ?? NO_OWNER;
   return owner === NO_OWNER || owner === rights.owner;
 }
 
-function coversLease(
+function permitsEveryKeyOfLease(
   { leases, versions }: LeaseState,
   permittedKeys: RangeSet,
   id: LeaseId,
 ): boolean {
   if (permittedKeys.coversAll) return true;
-  return leases.everyKey(id, permittedKeys, (slot) => {
-    versions.work += KEY_CHECK_WORK;
+  return leases.isEveryKeyPermitted(id, permittedKeys, (slot) => {
+    versions.work += KEY_CHECK_CPU_COST;
     return permittedKeys.has(versions.keyOf(versions.newestVersionOf(slot)));
   });
 }
@@ -147,7 +147,7 @@ function coversLease(
  * request is authorized twice, and clients may retry it. The cache stays valid until the next
  * write, since only writes attach or detach keys.
  */
-function coversAllLeases(state: LeaseState, permittedKeys: RangeSet): boolean {
+function permitsEveryLeasedKey(state: LeaseState, permittedKeys: RangeSet): boolean {
   const { end } = state.versions.changes;
   let cache = LEASE_COVERAGE_CACHE.get(state.leases);
   if (cache?.changeLogEnd !== end) {
@@ -156,7 +156,7 @@ function coversAllLeases(state: LeaseState, permittedKeys: RangeSet): boolean {
   }
   const isCovered =
     cache.isCoveredByRangeSet.get(permittedKeys) ??
-    state.leases.ids().every((id) => coversLease(state, permittedKeys, id));
+    state.leases.ids().every((id) => permitsEveryKeyOfLease(state, permittedKeys, id));
   cache.isCoveredByRangeSet.set(permittedKeys, isCovered);
   return isCovered;
 }

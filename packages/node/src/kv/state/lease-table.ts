@@ -46,7 +46,7 @@ interface LeaseWithKeys extends OwnedLease {
  */
 export class LeaseTable {
   readonly #leases = new Map<LeaseId, LeaseWithKeys>();
-  /** Cached results of {@link everyKey}, keyed by the set that {@link keySlotsOf} returns. */
+  /** Cached results of {@link isEveryKeyPermitted}, keyed by the set that {@link keySlotsOf} returns. */
   readonly #permissionCaches = new WeakMap<ReadonlySet<number>, LeasePermissionCache>();
   readonly #hash: StateHash;
   readonly #hashInput = new Float64Array(6);
@@ -104,7 +104,11 @@ export class LeaseTable {
    * pass the same object only for the same permission check. A key that has already passed that
    * check may be skipped.
    */
-  everyKey(id: LeaseId, cacheKey: object, isPermitted: (slot: number) => boolean): boolean {
+  isEveryKeyPermitted(
+    id: LeaseId,
+    cacheKey: object,
+    isPermitted: (slot: number) => boolean,
+  ): boolean {
     const keys = this.keySlotsOf(id);
     if (!LeasePermissionCache.isWorthwhile(keys)) return [...keys].every(isPermitted);
     const cache = this.#permissionCaches.get(keys) ?? new LeasePermissionCache(keys);

@@ -106,7 +106,7 @@ export class SessionTable {
   #lastActiveSession: MutableSession | null = null;
   /** No session expires before this time. Once it has passed, all sessions are scanned. */
   #noExpiryBeforeMs = 0;
-  #extraReplies = 0;
+  #excessResponseCount = 0;
   /**
    * Listeners that are called before a session is changed or removed. Each snapshot in progress has
    * a listener here.
@@ -126,8 +126,8 @@ export class SessionTable {
    * Each session may always store {@link GUARANTEED_REPLIES_PER_SESSION} responses. This counts the
    * responses stored beyond that number, summed over all sessions.
    */
-  get excessReplyCount(): number {
-    return this.#extraReplies;
+  get excessResponseCount(): number {
+    return this.#excessResponseCount;
   }
 
   /** Adds the changed sessions to the hash. */
@@ -226,9 +226,9 @@ export class SessionTable {
   storeResponse(id: number, serial: number, response: ChangeResult): void {
     const session = this.#find(id);
     if (session === undefined) return;
-    this.#extraReplies -= extraRepliesOf(session);
+    this.#excessResponseCount -= countExcessResponses(session);
     session.responses.set(serial, response);
-    this.#extraReplies += extraRepliesOf(session);
+    this.#excessResponseCount += countExcessResponses(session);
   }
 
   /** Removes a session. Returns whether it existed. */
@@ -266,7 +266,7 @@ export class SessionTable {
     const { responses, ackedBelow: before } = session;
     if (ackedBelow <= before) return;
     session.ackedBelow = ackedBelow;
-    this.#extraReplies -= extraRepliesOf(session);
+    this.#excessResponseCount -= countExcessResponses(session);
     // Loop over the newly acknowledged serials or over the stored responses, whichever are fewer.
     // Usually `ackedBelow` has advanced by just one.
     if (ackedBelow - before <= responses.size) {
@@ -276,7 +276,7 @@ export class SessionTable {
         if (serial < ackedBelow) this.#dropResponse(session, serial);
       }
     }
-    this.#extraReplies += extraRepliesOf(session);
+    this.#excessResponseCount += countExcessResponses(session);
     if (this.#sessions.size > TRIM_ABOVE_SESSION_COUNT) responses.trim();
   }
 
@@ -291,7 +291,7 @@ export class SessionTable {
 
   #add(session: MutableSession): void {
     this.#sessions.set(session.id, session);
-    this.#extraReplies += extraRepliesOf(session);
+    this.#excessResponseCount += countExcessResponses(session);
     this.#lastActiveSession = session;
     this.#unhashedSessions.add(session);
   }
@@ -302,19 +302,19 @@ export class SessionTable {
    * nodes. Choosing the smallest id makes every node evict the same session.
    */
   #evictLeastRecentlyActive(): void {
-    let idlest: MutableSession | null = null;
+    let leastRecent: MutableSession | null = null;
     for (const session of this.#sessions.values()) {
-      if (idlest !== null && session.lastActiveIndex !== idlest.lastActiveIndex) break;
-      if (idlest === null || session.id < idlest.id) idlest = session;
+      if (leastRecent !== null && session.lastActiveIndex !== leastRecent.lastActiveIndex) break;
+      if (leastRecent === null || session.id < leastRecent.id) leastRecent = session;
     }
-    if (idlest !== null) this.#remove(idlest);
+    if (leastRecent !== null) this.#remove(leastRecent);
   }
 
   #remove(session: MutableSession): void {
     for (const listener of this.beforeChangeListeners) listener(session);
     this.#sessions.delete(session.id);
     for (const [, response] of session.responses.entries()) this.#dropApplicationReply(response);
-    this.#extraReplies -= extraRepliesOf(session);
+    this.#excessResponseCount -= countExcessResponses(session);
     if (session === this.#lastActiveSession) this.#lastActiveSession = null;
     this.#removeFromHash(session);
     this.#unhashedSessions.delete(session);
@@ -361,7 +361,7 @@ export class SessionTable {
   }
 }
 
-function extraRepliesOf({ responses }: Session): number {
+function countExcessResponses({ responses }: Session): number {
   return Math.max(0, responses.size - GUARANTEED_REPLIES_PER_SESSION);
 }
 

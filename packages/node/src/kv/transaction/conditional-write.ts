@@ -101,20 +101,21 @@ function mayBeRefused({ versions, leases, clusterTimeMs }: KvState, put: PutOper
 
 function applyStep(state: KvState, step: Step): OperationAnswer {
   const { versions } = state;
-  const currentVersion = step.kind === "put" && !step.prevKv ? NO_SLOT : versions.find(step.key);
-  const exists = currentVersion !== NO_SLOT;
+  const currentVersionSlot =
+    step.kind === "put" && !step.prevKv ? NO_SLOT : versions.find(step.key);
+  const exists = currentVersionSlot !== NO_SLOT;
   if (step.kind === "range") {
     const returnsRecord =
-      exists && !step.countOnly && passesFilters(versions, step, currentVersion);
-    const kvs = returnsRecord ? [versions.recordOf(currentVersion, !step.keysOnly)] : [];
+      exists && !step.countOnly && passesFilters(versions, step, currentVersionSlot);
+    const kvs = returnsRecord ? [versions.recordOf(currentVersionSlot, !step.keysOnly)] : [];
     return { kind: "range", kvs, count: exists ? 1 : 0, more: false };
   }
-  const prevKv = exists && step.prevKv ? versions.recordOf(currentVersion) : null;
+  const prevKv = exists && step.prevKv ? versions.recordOf(currentVersionSlot) : null;
   const writeRevision = { revision: state.revision + 1, sub: 0 };
   if (step.kind === "put") {
     commitPut(state, step, writeRevision);
     return { kind: "put", prevKv };
   }
-  if (exists) state.delete(currentVersion, writeRevision);
+  if (exists) state.delete(currentVersionSlot, writeRevision);
   return { kind: "deleteRange", deleted: exists ? 1 : 0, prevKvs: prevKv === null ? [] : [prevKv] };
 }

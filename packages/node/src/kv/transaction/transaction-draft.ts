@@ -27,7 +27,7 @@ interface DraftPut {
    * The number that identifies the stored record that this put replaces, or {@link NO_SLOT} if the
    * key is absent. Set by `#updateIndex`.
    */
-  replacedVersion: number;
+  replacedRecord: number;
 }
 
 /**
@@ -87,7 +87,7 @@ export class TransactionDraft implements SizedSource {
   }
 
   put(operation: PutOperation): void {
-    const put = { operation, replacedVersion: NO_SLOT };
+    const put = { operation, replacedRecord: NO_SLOT };
     this.#puts.push(put);
     this.#writes.push(put);
   }
@@ -196,9 +196,9 @@ export class TransactionDraft implements SizedSource {
   /** The record's value, without copying it. */
   viewOf(record: number): Uint8Array {
     if (record > NO_SLOT) return this.#store.viewOf(record);
-    const { operation, replacedVersion } = this.#putOf(record);
-    return operation.ignoreValue && replacedVersion !== NO_SLOT
-      ? this.viewOf(replacedVersion)
+    const { operation, replacedRecord } = this.#putOf(record);
+    return operation.ignoreValue && replacedRecord !== NO_SLOT
+      ? this.viewOf(replacedRecord)
       : operation.value;
   }
 
@@ -210,12 +210,10 @@ export class TransactionDraft implements SizedSource {
 
   fieldsOf(record: number): RecordRevisions {
     if (record > NO_SLOT) return this.#store.fieldsOf(record);
-    const { replacedVersion } = this.#putOf(record);
+    const { replacedRecord } = this.#putOf(record);
     const modRevision = this.#basePoint.revision + 1;
-    if (replacedVersion === NO_SLOT) {
-      return { createRevision: modRevision, modRevision, version: 1 };
-    }
-    const { createRevision, version } = this.#store.fieldsOf(replacedVersion);
+    if (replacedRecord === NO_SLOT) return { createRevision: modRevision, modRevision, version: 1 };
+    const { createRevision, version } = this.#store.fieldsOf(replacedRecord);
     return { createRevision, modRevision, version: version + 1 };
   }
 
@@ -229,9 +227,9 @@ export class TransactionDraft implements SizedSource {
 
   #leaseOf(record: number): LeaseId | null {
     if (record > NO_SLOT) return leaseIdOf(this.#store.fieldsOf(record));
-    const { operation, replacedVersion } = this.#putOf(record);
-    return operation.ignoreLease && replacedVersion !== NO_SLOT
-      ? this.#leaseOf(replacedVersion)
+    const { operation, replacedRecord } = this.#putOf(record);
+    return operation.ignoreLease && replacedRecord !== NO_SLOT
+      ? this.#leaseOf(replacedRecord)
       : operation.lease;
   }
 
@@ -259,8 +257,8 @@ export class TransactionDraft implements SizedSource {
       const record = NO_SLOT - 1 - at;
       const put = this.#putOf(record);
       const { key } = put.operation;
-      put.replacedVersion = this.findStored(key);
-      if (put.replacedVersion !== NO_SLOT) this.#supersededRecords.add(put.replacedVersion);
+      put.replacedRecord = this.findStored(key);
+      if (put.replacedRecord !== NO_SLOT) this.#supersededRecords.add(put.replacedRecord);
       this.#sortedPuts.splice(this.#countPutsBelow(key), 0, record);
       this.#store.work += WORK_PER_INDEXED_PUT;
       if (this.#pacer.shouldYield) yield;

@@ -214,8 +214,8 @@ export class TransactionRun {
   }
 
   #isConditionMetByKey(compare: Compare): boolean {
-    const moment = { revision: this.start.revision, sub: Infinity };
-    const version = this.#store.findAt(compare.key, moment);
+    const revisionPoint = { revision: this.start.revision, sub: Infinity };
+    const version = this.#store.findAt(compare.key, revisionPoint);
     if (version !== NO_SLOT) this.#chargeScan(1);
     return satisfies(compare, this.#store, version);
   }
@@ -223,8 +223,8 @@ export class TransactionRun {
   *#isConditionMetByRange(compare: Compare): Steps<boolean> {
     let isEmpty = true;
     let holds = true;
-    const moment = { revision: this.start.revision, sub: Infinity };
-    yield* this.#pacer.visit(compare, moment, (version) => {
+    const revisionPoint = { revision: this.start.revision, sub: Infinity };
+    yield* this.#pacer.visit(compare, revisionPoint, (version) => {
       isEmpty = false;
       this.#chargeScan(1);
       holds = satisfies(compare, this.#store, version);
@@ -344,14 +344,16 @@ export class TransactionRun {
     this.#cost.keys += draft.scannedKeys - scannedBefore;
   }
 
-  #buildRecords(found: readonly number[], isValueWanted: boolean): KeyRecord[] {
+  #buildRecords(versionIds: readonly number[], isValueWanted: boolean): KeyRecord[] {
     const draft = this.#draft;
-    this.#cost.records += found.length;
-    for (const record of found) {
+    this.#cost.records += versionIds.length;
+    for (const record of versionIds) {
       const valueBytes = isValueWanted ? draft.viewOf(record).length : 0;
       this.#cost.recordBytes += draft.keyOf(record).length + valueBytes;
     }
-    return this.#isOverLimit ? [] : found.map((record) => draft.recordOf(record, isValueWanted));
+    return this.#isOverLimit
+      ? []
+      : versionIds.map((record) => draft.recordOf(record, isValueWanted));
   }
 }
 

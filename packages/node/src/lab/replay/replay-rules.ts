@@ -24,7 +24,8 @@ export class ReplayRules {
     const termAt: TermAt = (index) => core.termAt(index);
     const before = core.view();
     const message = input[0] === "receive" ? messageOf(input.slice(2)) : null;
-    const referencedTerm = message?.type === "AppendEntries" ? termAt(message.prevLogIndex) : null;
+    const termAtPrevLogIndex =
+      message?.type === "AppendEntries" ? termAt(message.prevLogIndex) : null;
     const effects = replay.step(input, recordedEffects);
     const after = core.view();
     const step: Step = {
@@ -33,7 +34,7 @@ export class ReplayRules {
       input: { kind: "other" },
       before,
       after,
-      referencedTerm,
+      referencedTerm: termAtPrevLogIndex,
     };
     checkState(core, after);
     checkTransition(before, after);

@@ -1,5 +1,5 @@
 import type { LogIndex } from "@quorate/wire";
-import type { CommandEnvelope, ListedChange } from "../../kv/commands/kv-command.ts";
+import type { CommandEnvelope, BatchableChange } from "../../kv/commands/kv-command.ts";
 
 /*
  * A position is a number that orders changes in the log. Normally it is the entry's index. If an
@@ -35,7 +35,7 @@ export function entryIndexOfPosition(position: number): LogIndex {
  * own. Every change needs them, even the first, because the time decides whether a lease has
  * expired.
  */
-export function withTimesOf(batch: CommandEnvelope, change: ListedChange): ListedChange {
+export function withTimesOf(batch: CommandEnvelope, change: BatchableChange): BatchableChange {
   const { clusterTimeMs, proposedAtMs } = batch;
   return { ...change, clusterTimeMs, ...(proposedAtMs === undefined ? {} : { proposedAtMs }) };
 }

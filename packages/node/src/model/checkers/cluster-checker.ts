@@ -155,7 +155,7 @@ export class ClusterChecker {
     const { index: startIndex, configuration } = this.#committedConfigurationAt(0);
     const options = { startIndex, checksStore: false };
     const fork = new ClusterChecker(this.#coverage, configuration, this.#bounds, options);
-    fork.ledger.inherit(this.ledger, inheritedCommitIndex);
+    fork.ledger.copyPrefixFrom(this.ledger, inheritedCommitIndex);
     fork.#committedConfigurations.push(
       ...this.#committedConfigurations.slice(1).filter((one) => one.index <= inheritedCommitIndex),
     );
@@ -306,13 +306,13 @@ export class ClusterChecker {
     checkLeaseQuorum(
       node,
       [committed, configuration],
-      (id) => id === node || this.#processes.get(id)?.stepMonitor?.withholdsVote !== false,
+      (id) => id === node || this.#processes.get(id)?.stepMonitor?.mustRefuseToVote !== false,
     );
   }
 
   becameDurable(node: NodeId, before: HardState, disk: SimDisk): void {
     checkDurableProgress(node, before, disk);
-    this.#checkSnapshotPoint(node, disk);
+    this.#checkSnapshotConfiguration(node, disk);
     this.#logMatching.entrySeen(
       disk.lastIndex,
       disk.lastTerm,
@@ -322,7 +322,7 @@ export class ClusterChecker {
   }
 
   /** A snapshot contains the configuration as of its last index (Raft §7). */
-  #checkSnapshotPoint(node: NodeId, { snapshot }: SimDisk): void {
+  #checkSnapshotConfiguration(node: NodeId, { snapshot }: SimDisk): void {
     const { lastIncludedIndex, configurationIndex: index, configuration } = snapshot;
     if (lastIncludedIndex === 0) return;
     checkActiveConfiguration(
@@ -355,7 +355,7 @@ export class ClusterChecker {
     checkTransition(before, view);
     checkViewProgress(node, before, view);
     const previousConfiguration = this.#activeConfiguration(observed, before);
-    this.#countSnapshotOverlaps(observed, before, view);
+    this.#recordSnapshotCoverage(observed, before, view);
     const addedConfigurations = this.#updateMirrors(observed, before, view);
     this.#checkMembers(observed, before, view, addedConfigurations);
     observed.isMemberChangeRequested = false;
@@ -376,7 +376,7 @@ export class ClusterChecker {
    * membership change, or the snapshot replaces a conflicting log. This reads the old log, so call
    * it before `logMirror` is updated.
    */
-  #countSnapshotOverlaps(
+  #recordSnapshotCoverage(
     { core, logMirror }: ObservedProcess,
     before: RaftView,
     view: RaftView,

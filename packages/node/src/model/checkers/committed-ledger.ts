@@ -36,7 +36,7 @@ export class CommittedLedger {
   }
 
   /** Initializes this ledger with the entries of `source` up to `index`. */
-  inherit(source: CommittedLedger, index: LogIndex): void {
+  copyPrefixFrom(source: CommittedLedger, index: LogIndex): void {
     this.#startStateHash = source.#startStateHash;
     const shared = source.#entries.slice(0, index - this.startIndex);
     for (const committed of shared) this.#entries.push(committed);

@@ -2,7 +2,7 @@ import type { LogEntry, LogIndex, NodeId, SessionOperation } from "@quorate/wire
 import { decodeCommand, encodeCommand } from "../../kv/commands/command-codec.ts";
 import type {
   ChangeList,
-  ListedChange,
+  BatchableChange,
   MixedChangeList,
   CommandEnvelope,
   DecodedCommand,
@@ -101,7 +101,7 @@ export class History {
   }
 
   /** Records the next committed entry. Returns its changes if it is a batch, and otherwise none. */
-  entryCommitted(entry: LogEntry): readonly ListedChange[] {
+  entryCommitted(entry: LogEntry): readonly BatchableChange[] {
     const command = entry.kind === "command" ? decodeCommand(entry.data) : null;
     if (command?.kind === "changes" || command?.kind === "mixedChanges") {
       this.#changesCommitted(entry, command);

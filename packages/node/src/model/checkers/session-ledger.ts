@@ -42,7 +42,7 @@ export class SessionLedger {
   readonly #sessions = new Map<number, OpenSession>();
   readonly #expectedOutcomes = new Map<LogIndex, ExpectedOutcome>();
   readonly #originalResults = new Map<LogIndex, KvResult>();
-  readonly #effectIndexBySessionSerial = new Map<string, LogIndex>();
+  readonly #executionIndexBySessionSerial = new Map<string, LogIndex>();
   readonly #openingIndexBySession = new Map<number, LogIndex>();
   #clusterTimeMs = 0;
 
@@ -144,8 +144,8 @@ export class SessionLedger {
   }
 
   /** The log index at which the write with this serial number took effect, or null. */
-  effectIndexOf(sessionId: number, serial: number): LogIndex | null {
-    return this.#effectIndexBySessionSerial.get(`${sessionId}/${serial}`) ?? null;
+  executionIndexOf(sessionId: number, serial: number): LogIndex | null {
+    return this.#executionIndexBySessionSerial.get(`${sessionId}/${serial}`) ?? null;
   }
 
   /**
@@ -153,18 +153,19 @@ export class SessionLedger {
    * index at which it took effect.
    */
   checkAcknowledged(sessionId: number, serial: number, result: KvResult): LogIndex {
-    const effectIndex = this.effectIndexOf(sessionId, serial);
-    const original = effectIndex === null ? undefined : this.#originalResults.get(effectIndex);
+    const executionIndex = this.executionIndexOf(sessionId, serial);
+    const original =
+      executionIndex === null ? undefined : this.#originalResults.get(executionIndex);
     requireInvariant(
-      effectIndex !== null &&
+      executionIndex !== null &&
         original !== undefined &&
         (isRetryAfterCompaction(result) || isSameResult(original, result)),
       "Exactly Once",
       () =>
         `serial ${serial} of session ${sessionId} got the reply ${JSON.stringify(result)}, but ` +
-        `its result was ${JSON.stringify(original ?? null)} at ${effectIndex ?? "no index"}`,
+        `its result was ${JSON.stringify(original ?? null)} at ${executionIndex ?? "no index"}`,
     );
-    return effectIndex;
+    return executionIndex;
   }
 
   #classifyAndUpdateSession(
@@ -179,7 +180,7 @@ export class SessionLedger {
     const originalEntry = session.entryBySerial.get(serial);
     if (originalEntry !== undefined) return { kind: "repeat", of: originalEntry };
     session.entryBySerial.set(serial, entry);
-    this.#effectIndexBySessionSerial.set(`${sessionId}/${serial}`, entry.index);
+    this.#executionIndexBySessionSerial.set(`${sessionId}/${serial}`, entry.index);
     return { kind: "first" };
   }
 }

@@ -124,8 +124,10 @@ export class StoreChecker {
     if (!isFullCheck) return;
     // Check the oldest readable revision and the current one.
     const oldest = Math.max(compactRevision, 1);
-    for (const at of new Set([oldest, revision])) {
-      if (at > 0 && at <= revision) this.#checkState(node, machine, at);
+    for (const checkedRevision of new Set([oldest, revision])) {
+      if (checkedRevision > 0 && checkedRevision <= revision) {
+        this.#checkState(node, machine, checkedRevision);
+      }
     }
     if (index === this.model.lastIndex) this.#checkLeases(node, machine);
     this.#checkHistoryOccasionally(node, machine);
@@ -236,7 +238,9 @@ export class StoreChecker {
       .map(({ record }) => this.model.eventOf(record, machine.compactRevision));
     const actual: unknown[] = [];
     const start = changes.placeOf(from);
-    for (let at = start; at < changes.end; at++) actual.push(toPlain(machine.eventAt(at, true)));
+    for (let position = start; position < changes.end; position++) {
+      actual.push(toPlain(machine.eventAt(position, true)));
+    }
     requireInvariant(
       isDeepStrictEqual(actual, expected),
       "Store As Modelled",
@@ -275,11 +279,11 @@ export class StoreChecker {
  */
 function readEverything(machine: KvStateMachine, revision: number): unknown[] | string {
   const kvs: unknown[] = [];
-  for (let rest: KeyRange | null = ALL_KEYS_SELECTION; rest !== null;) {
-    const page = machine.readRange({ ...ALL_KEYS_SELECTION, ...rest, revision });
+  for (let remainingRange: KeyRange | null = ALL_KEYS_SELECTION; remainingRange !== null;) {
+    const page = machine.readRange({ ...ALL_KEYS_SELECTION, ...remainingRange, revision });
     if ("code" in page) return page.code;
     kvs.push(...page.kvs);
-    ({ rest } = page);
+    ({ rest: remainingRange } = page);
   }
   return kvs;
 }

@@ -143,8 +143,8 @@ export class SimDisk {
     if (index > this.lastIndex) return;
     this.#hasLostEntries = true;
     this.#voteFloor ??= { index: this.lastIndex, term: this.lastTerm };
-    for (let at = index; at <= this.lastIndex; at++) {
-      this.#lostEntryHashes.set(at, this.chainHashAt(at) ?? UNKNOWN_CHAIN);
+    for (let lostIndex = index; lostIndex <= this.lastIndex; lostIndex++) {
+      this.#lostEntryHashes.set(lostIndex, this.chainHashAt(lostIndex) ?? UNKNOWN_CHAIN);
     }
     this.#truncateFrom(index);
     const commitIndex = Math.min(this.#hardState.commitIndex, this.lastIndex);

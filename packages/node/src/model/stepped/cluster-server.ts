@@ -50,7 +50,7 @@ export interface ServerSetup {
   readonly configuration: Configuration;
   readonly hardState: HardState;
   readonly entries: readonly LogEntry[];
-  readonly diskPace: DiskWriteTiming;
+  readonly diskWriteTiming: DiskWriteTiming;
   readonly checksInvariants: boolean;
 }
 
@@ -85,7 +85,7 @@ interface ServerProcess {
 export class ClusterServer {
   readonly id: NodeId;
   readonly disk: SimDisk;
-  diskPace: DiskWriteTiming;
+  diskWriteTiming: DiskWriteTiming;
   isUp = false;
   readonly #setup: ServerSetup;
   readonly #observer: ServerObserver;
@@ -97,7 +97,7 @@ export class ClusterServer {
 
   constructor(setup: ServerSetup, observer: ServerObserver) {
     this.id = setup.config.nodeId;
-    this.diskPace = setup.diskPace;
+    this.diskWriteTiming = setup.diskWriteTiming;
     this.#setup = setup;
     this.#observer = observer;
     const { checker } = observer;
@@ -235,7 +235,7 @@ export class ClusterServer {
         this.#handleOutput(proc, proc.core.takeOutput());
         this.#checker?.eventLoopTurnEnded(this.id);
       }
-      if (this.diskPace !== "atOnce" || !this.hasPendingWrite) break;
+      if (this.diskWriteTiming !== "atOnce" || !this.hasPendingWrite) break;
       this.#completeWrite(proc, this.isWriting("file") ? "file" : "batch");
       this.#checker?.eventLoopTurnEnded(this.id);
     }

@@ -100,7 +100,7 @@ export function initialServers(setup: SteppedClusterSetup): ServerSetup[] {
       },
       entries: entryTerms.map((term, offset) => initialLogEntry(offset + 1, term)),
       checksInvariants: setup.checksInvariants ?? true,
-      diskPace: setup.diskWriteTiming ?? "whenSettled",
+      diskWriteTiming: setup.diskWriteTiming ?? "whenSettled",
     };
   });
 }

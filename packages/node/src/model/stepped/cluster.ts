@@ -58,7 +58,9 @@ export class Cluster implements ServerObserver {
       initialConfiguration(setup),
       setup.checkerBounds,
     );
-    const servers = initialServers(setup).map((one) => new ClusterServer(one, this));
+    const servers = initialServers(setup).map(
+      (serverSetup) => new ClusterServer(serverSetup, this),
+    );
     this.#servers = new Map(servers.map((server) => [server.id, server]));
     for (const id of this.ids) this.step(id, () => undefined);
   }
@@ -84,8 +86,8 @@ export class Cluster implements ServerObserver {
   /** Entries that this server's state machine has applied, in order. */
   appliedEntries(id: NodeId): LogEntry[] {
     const { ledger } = this.checker;
-    return Array.from({ length: this.server(id).lastApplied }, (_, at) => {
-      const entry = ledger.entryAt(at + 1);
+    return Array.from({ length: this.server(id).lastApplied }, (_, offset) => {
+      const entry = ledger.entryAt(offset + 1);
       assert(entry !== null, `${id} applied what is not committed`);
       return entry;
     });
@@ -174,7 +176,7 @@ export class Cluster implements ServerObserver {
   /** Cuts some servers off from all others, both ways. */
   isolate(...ids: readonly NodeId[]): void {
     for (const id of ids) {
-      for (const other of this.ids.filter((one) => !ids.includes(one))) {
+      for (const other of this.ids.filter((candidate) => !ids.includes(candidate))) {
         this.blockLink(this.server(id).id, other);
         this.blockLink(other, id);
       }
@@ -194,8 +196,8 @@ export class Cluster implements ServerObserver {
    * can thus reorder and duplicate messages.
    */
   deliver(envelope: InFlightMessage): void {
-    const at = this.inFlight.indexOf(envelope);
-    if (at >= 0) this.inFlight.splice(at, 1);
+    const position = this.inFlight.indexOf(envelope);
+    if (position >= 0) this.inFlight.splice(position, 1);
     if (this.isLost(envelope)) return;
     this.step(envelope.to, (core) => core.receive(envelope.from, envelope.message));
   }
@@ -211,9 +213,9 @@ export class Cluster implements ServerObserver {
     let delivered = 0;
     for (let steps = 0; steps < STEPS_MAX; steps += 1) {
       const serverWithPendingWrite = servers.find(
-        (one) => one.diskPace === "whenSettled" && one.hasPendingWrite,
+        (server) => server.diskWriteTiming === "whenSettled" && server.hasPendingWrite,
       );
-      const envelope = this.inFlight.find((one) => !this.shouldHold(one));
+      const envelope = this.inFlight.find((inFlight) => !this.shouldHold(inFlight));
       if (serverWithPendingWrite !== undefined) serverWithPendingWrite.finishWrite();
       else if (envelope === undefined) return delivered;
       else {
@@ -227,7 +229,7 @@ export class Cluster implements ServerObserver {
   /** Ticks the given servers, or all running ones, and settles after every tick. */
   tick(count: number, ids: readonly NodeId[] = this.ids): void {
     for (let done = 0; done < count; done += 1) {
-      for (const id of ids.filter((one) => this.isUp(one))) {
+      for (const id of ids.filter((serverId) => this.isUp(serverId))) {
         this.step(id, (core) => core.tick());
         this.sendSnapshots(id);
       }
@@ -262,8 +264,8 @@ export class Cluster implements ServerObserver {
    * and term, they must be identical up to that entry.
    */
   checkLogMatching(): void {
-    for (const [at, one] of this.ids.entries()) {
-      for (const other of this.ids.slice(at + 1)) this.#checkLogsMatch(one, other);
+    for (const [position, id] of this.ids.entries()) {
+      for (const other of this.ids.slice(position + 1)) this.#checkLogsMatch(id, other);
     }
   }
 
@@ -307,14 +309,14 @@ export class Cluster implements ServerObserver {
     return read;
   }
 
-  #checkLogsMatch(one: NodeId, other: NodeId): void {
-    const [a, b] = [this.view(one), this.view(other)];
+  #checkLogsMatch(firstId: NodeId, secondId: NodeId): void {
+    const [a, b] = [this.view(firstId), this.view(secondId)];
     let hasMatchingEntry = false;
     let index = Math.min(a.lastLogIndex, b.lastLogIndex);
     for (; index >= Math.max(a.firstLogIndex, b.firstLogIndex); index -= 1) {
-      const [left, right] = [this.core(one).entryAt(index), this.core(other).entryAt(index)];
+      const [left, right] = [this.core(firstId).entryAt(index), this.core(secondId).entryAt(index)];
       hasMatchingEntry ||= left?.term === right?.term;
-      if (hasMatchingEntry) assert.deepEqual(left, right, `${one} and ${other} at ${index}`);
+      if (hasMatchingEntry) assert.deepEqual(left, right, `${firstId} and ${secondId} at ${index}`);
     }
   }
 }

@@ -70,7 +70,7 @@ export class StoreModel {
    * - 7: transactions of more than 128 operations.
    * - 8: each write records its time.
    */
-  #storeLevel = 1;
+  #formatVersion = 1;
   #clusterTimeMs = 0;
   #compactRevision = -1;
   #historyCompleteFrom = Infinity;
@@ -173,7 +173,9 @@ export class StoreModel {
         ? null
         : this.#applyCommand(entry, command, takesEffect);
     // With format version 1 (release 0.1), the store keeps only the latest values.
-    if (this.#storeLevel === 1 && this.revision > revision) this.#compactRevision = this.revision;
+    if (this.#formatVersion === 1 && this.revision > revision) {
+      this.#compactRevision = this.revision;
+    }
     const { revision: revisionAfter } = this.#store;
     this.#states.set(entry.index, {
       revision: revisionAfter,
@@ -190,7 +192,7 @@ export class StoreModel {
     takesEffect: boolean,
   ): ModelOutcome | null {
     this.#clusterTimeMs = Math.max(this.#clusterTimeMs, command.clusterTimeMs);
-    this.#store.timeMs = this.#storeLevel < 8 ? null : (command.proposedAtMs ?? null);
+    this.#store.timeMs = this.#formatVersion < 8 ? null : (command.proposedAtMs ?? null);
     switch (command.kind) {
       case "put":
       case "delete":
@@ -200,7 +202,7 @@ export class StoreModel {
       case "leaseGrant":
       case "leaseRevoke":
         if (!takesEffect) return null;
-        return this.#storeLevel < 2
+        return this.#formatVersion < 2
           ? refusal("notUpgraded")
           : this.#applyStoreCommand(index, command);
       case "leaseKeepAlive":
@@ -216,11 +218,11 @@ export class StoreModel {
         }
         return done({ kind: "maintained", difference: null });
       case "upgrade":
-        if (this.#storeLevel < 2) this.#historyCompleteFrom = this.revision + 1;
-        this.#storeLevel = Math.max(this.#storeLevel, command.level);
+        if (this.#formatVersion < 2) this.#historyCompleteFrom = this.revision + 1;
+        this.#formatVersion = Math.max(this.#formatVersion, command.level);
         return done({ kind: "upgraded" });
       case "markEtcdApi":
-        if (this.#storeLevel < 6) return done({ kind: "invalid" });
+        if (this.#formatVersion < 6) return done({ kind: "invalid" });
         // This command records whether a member serves etcd's API. If one does, a new store moves
         // to revision 1, because an empty etcd starts there.
         if (command.isServed && this.revision === 0) this.#store.revision = 1;
@@ -255,7 +257,7 @@ export class StoreModel {
       case "txn": {
         const answer = transact(this.#store, index, command.transaction, {
           compactRevision: this.#compactRevision,
-          ...(this.#storeLevel < 7 ? {} : { operationsMax: LARGE_TXN_OPERATIONS_MAX }),
+          ...(this.#formatVersion < 7 ? {} : { operationsMax: LARGE_TXN_OPERATIONS_MAX }),
           isLeaseAlive: (id) => (this.#leases.get(id)?.endsAtMs ?? 0) > this.#clusterTimeMs,
         });
         return "kind" in answer ? answer : done({ kind: "txnAnswer", answer });

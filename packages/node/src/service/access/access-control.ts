@@ -162,7 +162,7 @@ export class AccessControl {
     this.#listeners.add(listener);
   }
 
-  removeListener(listener: () => void): void {
+  removeRevocationListener(listener: () => void): void {
     this.#listeners.delete(listener);
   }
 

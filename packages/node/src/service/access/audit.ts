@@ -66,7 +66,7 @@ export class Audit {
         severity: "info",
         text: `changed access for ${principalText(principal)}: ${accessChangeText(change)}`,
         details: {
-          by: subjectOf(principal),
+          by: principalId(principal),
           change: change.kind,
           user: "user" in change ? change.user : null,
           role: "role" in change ? change.role : null,
@@ -151,13 +151,13 @@ export class Audit {
   }
 }
 
-function subjectOf(principal: Principal | null): string {
+function principalId(principal: Principal | null): string {
   if (principal === null) return "anonymous";
   return principal.kind === "admin" ? "admin" : `user/${principal.name}`;
 }
 
 function detailsOf({ principal, node, address, via }: Caller): EventDraft["details"] {
-  return { by: node === null ? subjectOf(principal) : `node/${node}`, address, via };
+  return { by: node === null ? principalId(principal) : `node/${node}`, address, via };
 }
 
 /**

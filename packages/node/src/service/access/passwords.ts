@@ -33,13 +33,13 @@ export class Passwords {
   readonly #store: Pick<KvStateMachine, "access">;
   readonly #clock: Clock;
   readonly #queue: HashQueue;
-  readonly #failures: FailureBudget;
+  readonly #failedLoginLimiter: FailureBudget;
 
   constructor(store: Pick<KvStateMachine, "access">, clock: Clock) {
     this.#store = store;
     this.#clock = clock;
     this.#queue = new HashQueue(clock);
-    this.#failures = new FailureBudget(clock);
+    this.#failedLoginLimiter = new FailureBudget(clock);
   }
 
   /**
@@ -60,7 +60,7 @@ export class Passwords {
     const verify = async (): Promise<Principal | Refusal> => {
       // Check the failure limit again: logins that were queued together all passed it before any of
       // them had failed.
-      if (this.#failures.isExhausted(source)) return TOO_MANY_FAILURES;
+      if (this.#failedLoginLimiter.isExhausted(source)) return TOO_MANY_FAILURES;
       const stored = this.#store.access.passwordOf(user);
       const isMatch = await verifyPassword(password, stored?.hash ?? null);
       // The password may have been changed while it was checked.
@@ -68,7 +68,7 @@ export class Passwords {
       if (isMatch && version !== undefined && version === stored?.version) {
         return { kind: "user", name: user, credential: { kind: "password", version } };
       }
-      this.#failures.noteFailure(source);
+      this.#failedLoginLimiter.noteFailure(source);
       return BAD_CREDENTIALS;
     };
     this.#enqueue<Principal | Refusal>(source, verify, done);
@@ -111,7 +111,7 @@ export class Passwords {
   }
 
   #checkFailureLimit(source: string): Refusal | null {
-    return this.#failures.isExhausted(source) ? TOO_MANY_FAILURES : null;
+    return this.#failedLoginLimiter.isExhausted(source) ? TOO_MANY_FAILURES : null;
   }
 
   #enqueue<Result>(

@@ -60,7 +60,7 @@ interface StreamState {
    * The end position of the store's change log when the backup began. It is used to count the
    * changes made since then.
    */
-  readonly changesEndAtStart: number;
+  readonly initialChangeLogEnd: number;
   readonly usedBytesAtStart: number;
   /** How many bytes of retained old values have been charged to `account`. */
   chargedBytes: number;
@@ -156,7 +156,7 @@ export class BackupRequests {
     const sizes = {
       supersededBytesAtStart: supersededBytes,
       usedBytesAtStart: usedBytes,
-      changesEndAtStart: changes.end,
+      initialChangeLogEnd: changes.end,
     };
     const streaming = {
       stream,
@@ -364,7 +364,7 @@ export class BackupRequests {
     const supersededBytes =
       store.supersededBytes -
       streaming.supersededBytesAtStart +
-      (store.changes.end - streaming.changesEndAtStart) * VERSION_OVERHEAD_BYTES;
+      (store.changes.end - streaming.initialChangeLogEnd) * VERSION_OVERHEAD_BYTES;
     const { historyBytes, maxBytes } = config.storeLimits;
     const allowedBytes =
       historyBytes < NO_HISTORY_LIMIT ? historyBytes : DEFAULT_HISTORY_LIMIT_BYTES;

@@ -103,7 +103,7 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
 
   /** Whether the disk lacks space for the next snapshot and the margin. */
   get isLow(): boolean {
-    return this.#snapshotRetryAtMs !== null || this.#lowestFreeBytes < this.#marginBytes;
+    return this.#snapshotRetryAtMs !== null || this.#freeBytesWithNextSnapshot < this.#marginBytes;
   }
 
   get expectedSnapshotBytes(): number {
@@ -125,8 +125,8 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
     const windowBytes =
       (usableBytes - this.#bytesSinceMeasurement - this.#storedSinceSnapshot.whileLowBytes) / 2;
     return {
-      freeBytes: clampToWireInteger(freeBytes),
-      windowBytes: clampToWireInteger(windowBytes),
+      freeBytes: clampToNonNegativeSafeInteger(freeBytes),
+      windowBytes: clampToNonNegativeSafeInteger(windowBytes),
     };
   }
 
@@ -138,7 +138,7 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
     // Each write is stored twice: in the log, and in the next snapshot.
     if (
       2 * (this.#admittedBytes + this.#bytesSinceMeasurement) >
-      this.#lowestFreeBytes - this.#marginBytes / 2
+      this.#freeBytesWithNextSnapshot - this.#marginBytes / 2
     ) {
       return false;
     }
@@ -206,7 +206,7 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
    * The free space at its lowest point: when the next snapshot has been written, and the current
    * one is not yet deleted.
    */
-  get #lowestFreeBytes(): number {
+  get #freeBytesWithNextSnapshot(): number {
     const { freeBytes, logFreeBytes = Infinity, transientBytes } = this.#space;
     const nextSnapshotBytes = Math.max(
       this.#snapshotSize.bytesWithoutOldestTombstones,
@@ -220,7 +220,7 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
    * starts to free space this early, so that it need not refuse writes.
    */
   get #isNearlyLow(): boolean {
-    return this.isLow || this.#lowestFreeBytes < 2 * this.#marginBytes;
+    return this.isLow || this.#freeBytesWithNextSnapshot < 2 * this.#marginBytes;
   }
 
   #canWriteSnapshot(bytes: number): boolean {
@@ -252,7 +252,7 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
   #reclaimSpace(volume: Volume): void {
     const { clock, directory, driver } = this.#node;
     const nowMs = clock.nowMs();
-    if (this.#lowestFreeBytes < this.#marginBytes) this.#snapshotRetryAtMs = null;
+    if (this.#freeBytesWithNextSnapshot < this.#marginBytes) this.#snapshotRetryAtMs = null;
     else if (directory.state() === "full") this.#snapshotRetryAtMs ??= nowMs;
     if (this.#isNearlyLow) volume.reclaim();
     this.#adjustReserve(volume, nowMs);
@@ -275,7 +275,7 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
     const isSettled = nowMs - this.#lastFreeSpaceChange.atMs >= MEASURE_INTERVAL_MS / 2;
     if (this.#snapshotRetryAtMs !== null || (this.isLow && isSettled)) volume.setReserve(false);
     else if (
-      this.#lowestFreeBytes > 2 * MARGIN_BYTES + RESERVE_BYTES &&
+      this.#freeBytesWithNextSnapshot > 2 * MARGIN_BYTES + RESERVE_BYTES &&
       this.#node.directory.sizeBytes() + this.#node.driver.snapshotStatus().bytes > RESERVE_BYTES
     ) {
       volume.setReserve(true);
@@ -299,6 +299,6 @@ export function fitsSnapshot(bytes: number, freeBytes: number): boolean {
   return bytes + MIB <= freeBytes;
 }
 
-function clampToWireInteger(bytes: number): number {
+function clampToNonNegativeSafeInteger(bytes: number): number {
   return Math.max(0, Math.min(Math.floor(bytes), Number.MAX_SAFE_INTEGER));
 }

@@ -9,7 +9,7 @@ import { LEASE_RECORD_BYTES, STAMPED_ROW_BYTES } from "../../kv/encoding/snapsho
  */
 const ROW_OVERHEAD_BYTES = STAMPED_ROW_BYTES + PAIR_HEADER_BYTES;
 /** How many key changes one call of `countNextBatch` examines. That takes a few milliseconds. */
-const CHANGES_PER_STEP = 32_768;
+const CHANGES_PER_BATCH = 32_768;
 
 /**
  * Estimates the size of the next snapshot from the store's running byte totals.
@@ -71,8 +71,8 @@ export class SnapshotSize {
     }
     const end = changes.placeOf(revision + 1);
     for (
-      const stepEnd = Math.min(end, this.#nextChange + CHANGES_PER_STEP);
-      this.#nextChange < stepEnd;
+      const batchEnd = Math.min(end, this.#nextChange + CHANGES_PER_BATCH);
+      this.#nextChange < batchEnd;
       this.#nextChange++
     ) {
       const version = changes.versionAt(this.#nextChange);

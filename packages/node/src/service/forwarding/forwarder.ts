@@ -34,7 +34,7 @@ interface TrackedLink {
   readonly link: MemberLink;
   /** Whether the link was opened to reach the leader, and so is obsolete once another member leads. */
   readonly needsLeader: boolean;
-  staleChecks: number;
+  consecutiveStaleChecks: number;
 }
 
 /**
@@ -114,10 +114,10 @@ export class Forwarder {
     if (isEssential(request)) {
       memoryAccount.charge("connections", bytes);
     } else {
-      const shortfall = memoryAccount.tryCharge("connections", bytes, true);
-      if (shortfall !== null) {
+      const refusal = memoryAccount.tryCharge("connections", bytes, true);
+      if (refusal !== null) {
         memoryAccount.close();
-        return shortfall;
+        return refusal;
       }
     }
     const capabilities = [FRAGMENTS_CAPABILITY, HISTORY_CAPABILITY, LARGE_REVISIONS_CAPABILITY];
@@ -135,7 +135,7 @@ export class Forwarder {
         if (callerLinks.size === 0) this.#linksByCaller.delete(context);
       },
     });
-    const tracked: TrackedLink = { link, needsLeader, staleChecks: 0 };
+    const tracked: TrackedLink = { link, needsLeader, consecutiveStaleChecks: 0 };
     this.#linksByCaller.set(context, callerLinks.add(tracked));
     this.#scheduleCheck();
     return tracked;
@@ -169,8 +169,8 @@ export class Forwarder {
       const { id, bootId } = link.route;
       const isConnected = this.#routeTo(id)?.bootId === bootId;
       const isCurrent = isConnected && (!needsLeader || leaderId === id);
-      tracked.staleChecks = isCurrent ? 0 : tracked.staleChecks + 1;
-      if (tracked.staleChecks < (link.isIdle ? 1 : STALE_CHECKS_MAX)) continue;
+      tracked.consecutiveStaleChecks = isCurrent ? 0 : tracked.consecutiveStaleChecks + 1;
+      if (tracked.consecutiveStaleChecks < (link.isIdle ? 1 : STALE_CHECKS_MAX)) continue;
       link.close(isConnected ? "it is no longer the leader" : "the connection was lost");
     }
   }

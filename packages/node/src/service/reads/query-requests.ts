@@ -91,7 +91,7 @@ export class QueryRequests {
   #whenApplied(index: number, done: ReplyCallback, serve: () => void): void {
     const { driver, progress, config } = this.#node;
     const finish = (isReached: boolean): void =>
-      isReached ? serve() : done(behindRefusal(`it has not applied entry ${index}`));
+      isReached ? serve() : done(nodeBehindRefusal(`it has not applied entry ${index}`));
     if (index <= driver.lastApplied) serve();
     else if (progress.isStuck) finish(false);
     else this.#appliedIndexWaits.add(index, pacedMs(REVISION_TIMEOUT_MS, config.slow), finish);
@@ -131,7 +131,7 @@ export class QueryRequests {
       access.policy.authorize(request, caller) ??
       this.#checkStaleness(request) ??
       store.queryable?.query(request.query) ??
-      behindRefusal("it is loading a snapshot");
+      nodeBehindRefusal("it is loading a snapshot");
     if ("code" in result) return result;
     return {
       type: "QueryReply",
@@ -151,7 +151,7 @@ export class QueryRequests {
     }
     const missingWriteReason =
       ageMs === UNKNOWN_AGE_MS ? describeMissingWrite(null, true, driver) : null;
-    return missingWriteReason === null ? null : behindRefusal(missingWriteReason);
+    return missingWriteReason === null ? null : nodeBehindRefusal(missingWriteReason);
   }
 }
 
@@ -159,6 +159,6 @@ function isUnanswered(result: QueryReply | Refusal): boolean {
   return "type" in result && result.answer === null;
 }
 
-function behindRefusal(why: string): Refusal {
+function nodeBehindRefusal(why: string): Refusal {
   return { code: "behind", message: `this node cannot serve the query yet: ${why}` };
 }

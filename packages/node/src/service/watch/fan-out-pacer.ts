@@ -4,7 +4,7 @@ import type { Clock, Timer } from "../../ports/clock.ts";
  * Notifications of a change are paced only if they take at least this many messages. After sending
  * such a batch, the node pauses before it sends the next one.
  */
-const WIDE_FAN_OUT_MIN_MESSAGES = 20;
+const PACING_THRESHOLD_MESSAGES = 20;
 /**
  * The pause grows by this much for each connection that was notified. The value is a few times the
  * duration of a socket write.
@@ -19,8 +19,8 @@ const PAUSE_MS_PER_WATCH = 0.125;
 const PAUSE_MAX_MS = 25;
 
 /**
- * A watcher. `sink` is its connection. With `sendsMessagePerWatch`, each watch on that connection gets a
- * separate message.
+ * A watcher. `sink` is its connection. With `sendsMessagePerWatch`, each watch on that connection
+ * gets a separate message.
  */
 interface PacedWatcher {
   readonly sink: { readonly sendsMessagePerWatch?: boolean };
@@ -47,8 +47,8 @@ export class FanOutPacer<W extends PacedWatcher> {
   /** Notifies the watchers affected by one change, either now or at the end of the pause. */
   notifyOrDelay(watchers: readonly W[]): void {
     if (
-      watchers.length < WIDE_FAN_OUT_MIN_MESSAGES ||
-      pausesByRecipient(watchers).size < WIDE_FAN_OUT_MIN_MESSAGES
+      watchers.length < PACING_THRESHOLD_MESSAGES ||
+      pausesByRecipient(watchers).size < PACING_THRESHOLD_MESSAGES
     ) {
       for (const watcher of watchers) this.#notify(watcher);
       return;

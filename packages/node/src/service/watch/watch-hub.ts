@@ -118,9 +118,9 @@ export class WatchHub {
   readonly #caughtUpWatcherIndex = new WatcherIndex<Watcher>();
   readonly #pacer: FanOutPacer<Watcher>;
   /** Defers work to later event loop iterations once the current iteration's work budget is spent. */
-  readonly #turnQueue: TurnQueue;
+  readonly #deferredWork: TurnQueue;
   /** Checks that a watcher's key range had no events in compacted revisions. */
-  readonly #idleRangeProofs: IdleProofs;
+  readonly #unchangedRangeChecks: IdleProofs;
   /** Position of the first change that has not been dispatched to the up-to-date watchers. */
   #dispatchPosition = 0;
   /**
@@ -147,8 +147,8 @@ export class WatchHub {
     this.#store = store;
     this.#clock = clock;
     this.#pacer = new FanOutPacer(clock, (watcher) => this.#wake(watcher));
-    this.#turnQueue = new TurnQueue(clock);
-    this.#idleRangeProofs = new IdleProofs(store);
+    this.#deferredWork = new TurnQueue(clock);
+    this.#unchangedRangeChecks = new IdleProofs(store);
   }
 
   get watcherCount(): number {
@@ -163,7 +163,7 @@ export class WatchHub {
     this.#isStopping = true;
     this.#dispatch();
     this.#pacer.flush();
-    this.#wakeWatchersDueProgress();
+    this.#wakeWatchersNeedingProgress();
   }
 
   /** Drops all watchers without notifying them. */
@@ -208,7 +208,7 @@ export class WatchHub {
   close(watcher: Watcher): void {
     if (watcher.pendingPositions !== null) this.#caughtUpWatcherIndex.remove(watcher);
     this.#watchers.delete(watcher);
-    this.#idleRangeProofs.release(watcher);
+    this.#unchangedRangeChecks.release(watcher);
     if (this.#watchers.size > 0) return;
     this.#store.holdChanges(Infinity);
     this.#lastBatch = null;
@@ -239,7 +239,7 @@ export class WatchHub {
         watcher.subRevision = 0;
       }
       this.#markBehind(watcher);
-      this.#idleRangeProofs.release(watcher);
+      this.#unchangedRangeChecks.release(watcher);
       watcher.sink.onWatcherReady(watcher);
     }
     if (this.#watchers.size > 0) this.#skipToEnd();
@@ -261,7 +261,7 @@ export class WatchHub {
     if (watcher.pendingPositions?.length !== 0 && this.#deferIfOverBudget(watcher)) return null;
     const { work } = this.#store;
     const batch = new EventBatch(this.#store, watcher);
-    this.#turnQueue.charge(this.#store.work - work + WORK_PER_CHANGE * batch.changeCount);
+    this.#deferredWork.charge(this.#store.work - work + WORK_PER_CHANGE * batch.changeCount);
     if (batch.events.length > 0) this.#lastBatch = batch;
     return this.#advance(watcher, batch);
   }
@@ -281,7 +281,7 @@ export class WatchHub {
   /** Moves the watcher back to the start of `revision`, from where it scans the history. */
   rewind(watcher: Watcher, revision: number): void {
     this.#markBehind(watcher);
-    this.#idleRangeProofs.release(watcher);
+    this.#unchangedRangeChecks.release(watcher);
     watcher.revision = revision;
     watcher.subRevision = 0;
     watcher.partlySentRevision = 0;
@@ -305,7 +305,7 @@ export class WatchHub {
       this.#dispatch();
       if (this.#store.compactRevision <= this.#checkedCompactRevision) return;
       this.#checkedCompactRevision = this.#store.compactRevision;
-      this.#wakeWatchersDueProgress();
+      this.#wakeWatchersNeedingProgress();
     });
   }
 
@@ -320,8 +320,8 @@ export class WatchHub {
   }
 
   #deferIfOverBudget(watcher: Watcher): boolean {
-    if (this.#turnQueue.hasBudget()) return false;
-    this.#turnQueue.add(watcher.sink, () => this.#wake(watcher));
+    if (this.#deferredWork.hasBudget()) return false;
+    this.#deferredWork.add(watcher.sink, () => this.#wake(watcher));
     return true;
   }
 
@@ -336,17 +336,17 @@ export class WatchHub {
     if (sink.skipsCompacted !== true || pendingPositions !== null || partlySentRevision > 0) {
       return "compacted";
     }
-    const proof = this.#idleRangeProofs.acquire(watcher);
+    const rangeScan = this.#unchangedRangeChecks.acquire(watcher);
     if (this.#deferIfOverBudget(watcher)) return null;
     const { work } = this.#store;
-    this.#idleRangeProofs.step(watcher);
-    const events = proof.isComplete ? proof.eventsAt(revision, request) : [];
-    this.#turnQueue.charge(this.#store.work - work);
-    if (events === null || proof.refutes(revision)) return "compacted";
+    this.#unchangedRangeChecks.step(watcher);
+    const events = rangeScan.isComplete ? rangeScan.eventsAt(revision, request) : [];
+    this.#deferredWork.charge(this.#store.work - work);
+    if (events === null || rangeScan.refutes(revision)) return "compacted";
     sink.onWatcherReady(watcher);
-    if (!proof.isComplete) return null;
-    this.#idleRangeProofs.release(watcher);
-    watcher.revision = proof.nextRevision ?? this.#store.revision + 1;
+    if (!rangeScan.isComplete) return null;
+    this.#unchangedRangeChecks.release(watcher);
+    watcher.revision = rangeScan.nextRevision ?? this.#store.revision + 1;
     watcher.subRevision = 0;
     return events.length === 0 ? null : { revision, isPart: false, events };
   }
@@ -375,7 +375,7 @@ export class WatchHub {
     // paused within that revision, and will not wake this watcher unless it finds another event for
     // it. So schedule a wake-up here, to send the revision's final message.
     if (watcher.partlySentRevision > 0 && pendingPositions?.length === 0) {
-      this.#turnQueue.add(watcher.sink, () => this.#wake(watcher));
+      this.#deferredWork.add(watcher.sink, () => this.#wake(watcher));
     }
     return message;
   }
@@ -467,7 +467,7 @@ export class WatchHub {
         watcher.pendingPositions.push(position);
         queued += 1;
         if (
-          watcher.pendingPositions.length > this.#pendingMax ||
+          watcher.pendingPositions.length > this.#maxPendingPerWatcher ||
           queued > QUEUED_PER_DISPATCH_MAX
         ) {
           this.#markBehind(watcher);
@@ -492,7 +492,7 @@ export class WatchHub {
     this.#store.holdChanges(this.#dispatchPosition);
   }
 
-  get #pendingMax(): number {
+  get #maxPendingPerWatcher(): number {
     return Math.min(
       PENDING_PER_WATCHER_MAX,
       Math.max(PENDING_PER_WATCHER_GUARANTEED, PENDING_TOTAL_MAX / this.#watchers.size),
@@ -524,7 +524,7 @@ export class WatchHub {
     );
   }
 
-  #wakeWatchersDueProgress(): void {
+  #wakeWatchersNeedingProgress(): void {
     const nowMs = this.#clock.nowMs();
     for (const watcher of this.#watchers) {
       if (this.#needsProgress(watcher, nowMs)) watcher.sink.onWatcherReady(watcher);
@@ -534,7 +534,7 @@ export class WatchHub {
   #progressTick(): void {
     this.#progressTimer = null;
     if (this.#watchers.size === 0) return;
-    this.#wakeWatchersDueProgress();
+    this.#wakeWatchersNeedingProgress();
     const tickMs = Math.min(PROGRESS_INTERVAL_MIN_MS, this.#progressIntervalMs / 2);
     this.#progressTimer = this.#clock.after(tickMs, () => this.#progressTick());
   }

@@ -152,30 +152,31 @@ export class ClusterClock {
 
   #beginLeadership(term: Term, nowMs: number): void {
     const { clusterTimeMs, leaseCount } = this.#store;
-    const newestMs = this.#newestStampMs() ?? clusterTimeMs;
+    const newestTimestampMs = this.#newestStampMs() ?? clusterTimeMs;
     const sinceLastEntryMs = nowMs - this.#lastEntryReceivedMs;
     // Estimate the downtime. `#leaderLostAtMs` can be later than the real start of the outage: this
     // node's process may have been paused along with the old leader's, or that leader may have been
     // unable to write. While leases exist, a healthy leader sends an entry at least every
     // `TIMESTAMP_GAP_MAX_MS`. Any silence beyond that interval therefore also counts as downtime.
     const overdueMs = leaseCount > 0 ? sinceLastEntryMs - TIMESTAMP_GAP_MAX_MS : 0;
-    const downMs = Math.max(overdueMs, nowMs - (this.#leaderLostAtMs ?? nowMs));
+    const downtimeMs = Math.max(overdueMs, nowMs - (this.#leaderLostAtMs ?? nowMs));
     this.#lastTermAsLeader = term;
     this.#hasAppliedOwnTerm = false;
     this.#lastAvailableLocalMs = nowMs;
     // Start a new store's clock at `GRACE_MAX_MS` instead of 0, so that setting it back after an
     // outage cannot make it negative.
-    if (newestMs === 0) this.#lastAvailableClusterMs = GRACE_MAX_MS;
-    else if (this.#outages.isOutage(downMs, nowMs)) {
-      this.#lastAvailableClusterMs = this.#timeAfterOutage(newestMs, downMs);
+    if (newestTimestampMs === 0) this.#lastAvailableClusterMs = GRACE_MAX_MS;
+    else if (this.#outages.isOutage(downtimeMs, nowMs)) {
+      this.#lastAvailableClusterMs = this.#timeAfterOutage(newestTimestampMs, downtimeMs);
     } else {
-      const countedMs = Math.max(
+      const clockAdvanceMs = Math.max(
         0,
-        sinceLastEntryMs - downMs + this.#outages.elapsedLeaseTimeMs(downMs),
+        sinceLastEntryMs - downtimeMs + this.#outages.elapsedLeaseTimeMs(downtimeMs),
       );
-      this.#lastAvailableClusterMs = newestMs + Math.min(countedMs, IDLE_ADVANCE_MAX_MS);
+      this.#lastAvailableClusterMs =
+        newestTimestampMs + Math.min(clockAdvanceMs, IDLE_ADVANCE_MAX_MS);
     }
-    this.#outages.recordDowntime(downMs, nowMs);
+    this.#outages.recordDowntime(downtimeMs, nowMs);
   }
 
   #recordAvailable(nowMs: number): void {
@@ -185,10 +186,10 @@ export class ClusterClock {
   }
 
   #timeAt(nowMs: number): number {
-    const downMs = nowMs - this.#lastAvailableLocalMs;
-    const timeMs = this.#outages.isOutage(downMs, nowMs)
-      ? this.#timeAfterOutage(this.#lastAvailableClusterMs, downMs)
-      : this.#lastAvailableClusterMs + this.#outages.elapsedLeaseTimeMs(downMs);
+    const downtimeMs = nowMs - this.#lastAvailableLocalMs;
+    const timeMs = this.#outages.isOutage(downtimeMs, nowMs)
+      ? this.#timeAfterOutage(this.#lastAvailableClusterMs, downtimeMs)
+      : this.#lastAvailableClusterMs + this.#outages.elapsedLeaseTimeMs(downtimeMs);
     // Without leases there is no grace period: it would only prolong the leases that are granted
     // next.
     const { clusterTimeMs, leaseCount } = this.#store;
@@ -201,8 +202,11 @@ export class ClusterClock {
    * The cluster time after an outage that began at cluster time `timeMs`. If an earlier grace
    * period is still running, the longer of the two applies, not their sum.
    */
-  #timeAfterOutage(timeMs: number, downMs: number): number {
-    return Math.min(timeMs, Math.max(timeMs, this.#store.clusterTimeMs) - Outages.graceMs(downMs));
+  #timeAfterOutage(timeMs: number, downtimeMs: number): number {
+    return Math.min(
+      timeMs,
+      Math.max(timeMs, this.#store.clusterTimeMs) - Outages.graceMs(downtimeMs),
+    );
   }
 }
 

@@ -20,9 +20,9 @@ function nestedTransaction(levels: number): Transaction {
  */
 const TOO_DEEP_TRANSACTION = nestedTransaction(LIMITS.transactionDepth.value + 1);
 
-export function excessiveWorkRefusal(work: number): Refusal {
+export function excessiveWorkRefusal(estimatedCost: number): Refusal {
   const message =
-    `the transaction could take too long: its work is estimated at ${work} units, and the limit is ` +
+    `the transaction could take too long: its work is estimated at ${estimatedCost} units, and the limit is ` +
     `${LIMITS.transactionWork.value}. Split it, or read past revisions and sort by value outside a transaction`;
   return { code: "tooLarge", message };
 }

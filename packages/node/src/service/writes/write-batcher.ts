@@ -2,7 +2,7 @@ import type { Operation, Transaction } from "@quorate/wire";
 import type { Proposer } from "./proposer.ts";
 import type { ProposalOutcome } from "../../driver/driver-outcomes.ts";
 import type { RaftDriver } from "../../driver/raft-driver.ts";
-import { changeListOf, type ListedChange } from "../../kv/commands/kv-command.ts";
+import { changeListOf, type BatchableChange } from "../../kv/commands/kv-command.ts";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
 import { isOneKey } from "../../kv/mvcc/key-range.ts";
 import { assert } from "../../raft/index.ts";
@@ -64,7 +64,7 @@ function chargedBytesOfOperation(operation: Operation): number {
   return isOneKey(operation) ? operation.key.length : Infinity;
 }
 
-function chargedBytesOfChange(change: ListedChange): number {
+function chargedBytesOfChange(change: BatchableChange): number {
   if (change.kind === "txn") return chargedBytesOfTransaction(change.transaction);
   return change.key.length + (change.kind === "put" ? change.value.length : 0);
 }
@@ -78,7 +78,7 @@ export class WriteBatcher<Waiter> {
   readonly #driver: Pick<RaftDriver<KvResult>, "beforeNextBatch">;
   readonly #proposer: Proposer;
   readonly #handlers: BatchHandlers<Waiter>;
-  #changes: ListedChange[] = [];
+  #changes: BatchableChange[] = [];
   #waiters: Waiter[] = [];
   #sizeBytes = 0;
   readonly #boundPropose = (): void => this.propose();
@@ -101,7 +101,7 @@ export class WriteBatcher<Waiter> {
    * Adds a write to the current batch. Its bytes are not copied, and may be read up to a tick
    * later, so the caller must not modify them. A transaction must pass {@link fitsBatch}.
    */
-  add(change: ListedChange, waiter: Waiter): void {
+  add(change: BatchableChange, waiter: Waiter): void {
     const sizeBytes = CHANGE_OVERHEAD_BYTES + chargedBytesOfChange(change);
     if (this.#sizeBytes + sizeBytes > BATCH_MAX_BYTES) this.propose();
     this.#changes.push(change);

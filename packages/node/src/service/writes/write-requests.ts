@@ -21,7 +21,7 @@ import { hasFeature } from "../../kv/primitives/features.ts";
 import type {
   KeyChange,
   KvCommand,
-  ListedChange,
+  BatchableChange,
   StoreChange,
 } from "../../kv/commands/kv-command.ts";
 import {
@@ -340,7 +340,7 @@ export function validateWrite(request: WriteRequest): Refusal | null {
  * Converts a request to the form that is stored in the log. `clusterTimeMs` is left at 0, because
  * the log entry that holds the change has its own timestamp.
  */
-function toChange(request: BatchableRequest, principal: Principal | null): ListedChange {
+function toChange(request: BatchableRequest, principal: Principal | null): BatchableChange {
   if (request.type === "Txn") {
     const { transaction, session } = request;
     return { kind: "txn", transaction, session, clusterTimeMs: 0, principal };

@@ -96,7 +96,7 @@ export class BlankDirectory implements WaitingDirectory {
       makeDurableFolder(directory);
       const guard = new DirectoryGuard(directory);
       requireNoOrphanedFiles(directory);
-      requireEmpty(directory, toleratedFiles(options));
+      requireEmpty(directory, allowedExistingFiles(options));
       // Check write permission first. A newly created volume is owned by root, and SQLite's error
       // would not say that permissions are the problem.
       fs.accessSync(directory, fs.constants.W_OK);
@@ -111,7 +111,7 @@ export class BlankDirectory implements WaitingDirectory {
       syncFolder(directory);
       // Check again, now that we hold the lock. Another process may have written a member's data
       // here since the first check.
-      requireEmpty(directory, toleratedFiles(options));
+      requireEmpty(directory, allowedExistingFiles(options));
       const blank = new BlankDirectory(options, database, guard);
       blank.#lock = await DirectoryLock.listen(directory, options);
       return blank;
@@ -173,7 +173,7 @@ export class BlankDirectory implements WaitingDirectory {
       ...plan,
       addresses,
       ...(restored === undefined ? {} : { formatVersion: this.stage.format(restored) }),
-      besides: toleratedFiles(this.#options),
+      besides: allowedExistingFiles(this.#options),
     });
     adoptStagedRestore(directory);
   }
@@ -226,7 +226,7 @@ export function readStoredRecord(
   return JSON.parse(row.record) as StoredWaitingRecord;
 }
 
-function toleratedFiles({ directory, isSealed }: BlankDirectoryOptions): readonly string[] {
+function allowedExistingFiles({ directory, isSealed }: BlankDirectoryOptions): readonly string[] {
   return isSealed === true ? fs.readdirSync(directory) : FILES_ALLOWED_WHILE_BLANK;
 }
 

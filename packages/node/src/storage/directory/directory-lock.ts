@@ -165,8 +165,8 @@ export async function explainLockedDirectory(directory: string): Promise<Storage
   );
 }
 
-function directoryInUseError(directory: string, verb: string, remedy: string): StorageError {
-  return new StorageError({ code: "locked", subject: directory, verb, remedy });
+function directoryInUseError(directory: string, problem: string, remedy: string): StorageError {
+  return new StorageError({ code: "locked", subject: directory, verb: problem, remedy });
 }
 
 function parseReply(text: string): LockState {

@@ -203,7 +203,11 @@ async function writeSnapshot(
     await handle.datasync();
     syncedBytes = totalBytes;
   }
-  const name = { lastIncludedIndex: index, lastIncludedTerm: term, snapshotId: hash.snapshotId() };
-  await handle.write(encodeHeader({ name, totalBytes }), 0, HEADER_BYTES, 0);
+  const snapshotIdentity = {
+    lastIncludedIndex: index,
+    lastIncludedTerm: term,
+    snapshotId: hash.snapshotId(),
+  };
+  await handle.write(encodeHeader({ name: snapshotIdentity, totalBytes }), 0, HEADER_BYTES, 0);
   await handle.sync();
 }

@@ -120,7 +120,7 @@ export function damaged(subject: string, what: string, cause?: unknown): Storage
   );
 }
 
-function sqliteNotLoaded(path: string, cause: unknown): StorageError {
+function sqliteLoadError(path: string, cause: unknown): StorageError {
   const [reason = ""] = describeCause(cause).split("\n");
   const isSystemOld = /version .(?:GLIBC|CXXABI)/u.test(reason);
   return new StorageError(
@@ -149,7 +149,7 @@ export function fromSystemError(path: string, activity: string, error: unknown):
   const options = { cause: error };
   // SQLite's binary is loaded when the first database is opened.
   if (code === "ERR_DLOPEN_FAILED" || code === "MODULE_NOT_FOUND") {
-    return sqliteNotLoaded(path, error);
+    return sqliteLoadError(path, error);
   }
   // SQLITE_ERROR also counts as damage: it means that the file's tables are not those that our SQL
   // expects.

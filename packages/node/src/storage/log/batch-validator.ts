@@ -112,13 +112,17 @@ export class BatchValidator {
 
   #checkHardState(nextHardState: HardState, lastIndex: LogIndex): void {
     const { currentTerm, votedFor, commitIndex } = nextHardState;
-    const before = this.#hardState;
+    const previousHardState = this.#hardState;
     assert(Number.isSafeInteger(currentTerm), `currentTerm ${currentTerm}`);
     assert(Number.isSafeInteger(commitIndex), `commitIndex ${commitIndex}`);
-    assert(currentTerm >= before.currentTerm, `currentTerm falls to ${currentTerm}`);
-    assert(commitIndex >= before.commitIndex, `commitIndex falls to ${commitIndex}`);
+    assert(currentTerm >= previousHardState.currentTerm, `currentTerm falls to ${currentTerm}`);
+    assert(commitIndex >= previousHardState.commitIndex, `commitIndex falls to ${commitIndex}`);
     assert(commitIndex <= lastIndex, `commitIndex ${commitIndex} is beyond the log's end`);
-    const keepsVote = before.votedFor === null || before.votedFor === votedFor;
-    assert(currentTerm > before.currentTerm || keepsVote, `second vote in term ${currentTerm}`);
+    const keepsVote =
+      previousHardState.votedFor === null || previousHardState.votedFor === votedFor;
+    assert(
+      currentTerm > previousHardState.currentTerm || keepsVote,
+      `second vote in term ${currentTerm}`,
+    );
   }
 }

@@ -51,13 +51,13 @@ export class WalFile {
    * The descriptor of the file's directory. It stays open so that the directory can be synced even
    * when the process has run out of file descriptors.
    */
-  readonly #folderDescriptor: number;
+  readonly #directoryDescriptor: number;
 
   constructor(path: string, prefillBytes: number = WAL_PREFILL_BYTES) {
     this.#prefillBytes = prefillBytes;
     this.#descriptor = fs.openSync(path, "r+");
     try {
-      this.#folderDescriptor = fs.openSync(dirname(path), "r");
+      this.#directoryDescriptor = fs.openSync(dirname(path), "r");
     } catch (error) {
       fs.closeSync(this.#descriptor);
       throw error;
@@ -115,7 +115,7 @@ export class WalFile {
       if (mustFit || !isOutOfSpace(error)) throw error;
     }
     fs.fsyncSync(this.#descriptor);
-    fs.fsyncSync(this.#folderDescriptor);
+    fs.fsyncSync(this.#directoryDescriptor);
   }
 
   /**
@@ -218,7 +218,7 @@ export class WalFile {
   }
 
   close(): void {
-    fs.closeSync(this.#folderDescriptor);
+    fs.closeSync(this.#directoryDescriptor);
     fs.closeSync(this.#descriptor);
   }
 

@@ -135,7 +135,7 @@ async function openPartialFile(path: string, point: SnapshotPoint): Promise<Part
     handle,
     storedBytes,
     lastOperation: Promise.resolve(),
-    isDropped: false,
+    isBeingDeleted: false,
   };
 }
 

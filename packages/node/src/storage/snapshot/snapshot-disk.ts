@@ -113,7 +113,7 @@ export class SnapshotDisk {
    * Immediately frees the files that {@link closeRemovedFile} is shrinking gradually, because their
    * space is needed.
    */
-  freeRemovedNow(): void {
+  freeRemovedFilesNow(): void {
     this.#shrinkController.abort();
     if (!this.isStopped) this.#shrinkController = new AbortController();
   }
@@ -138,7 +138,7 @@ export class SnapshotDisk {
         const result = await work();
         return () => onDone(result);
       } catch (error) {
-        if (onDiscarded === undefined || !affectsOnlyTheFile(error)) throw error;
+        if (onDiscarded === undefined || !isRecoverableByDiscardingFile(error)) throw error;
         return () => onDiscarded(isOutOfSpace(error));
       }
     });
@@ -156,7 +156,7 @@ export class SnapshotDisk {
    */
   async create(path: string, waitsForFolder = false): Promise<FileHandle> {
     // Free deleted snapshots first, or they would pile up under a heavy load.
-    this.freeRemovedNow();
+    this.freeRemovedFilesNow();
     for (let isRetry = false; ; isRetry = true) {
       try {
         return await this.#createOnce(path);
@@ -274,7 +274,7 @@ export class SnapshotDisk {
   }
 }
 
-function affectsOnlyTheFile(error: unknown): boolean {
+function isRecoverableByDiscardingFile(error: unknown): boolean {
   const { syscall = "" } = error as NodeJS.ErrnoException;
   return errorCode(error) === "ENOENT" || (isOutOfSpace(error) && !syscall.endsWith("sync"));
 }

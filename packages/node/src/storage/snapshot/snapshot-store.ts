@@ -243,7 +243,7 @@ export class FileSnapshotStore implements SnapshotStore {
       handle: null,
       storedBytes: 0,
       lastOperation,
-      isDropped: false,
+      isBeingDeleted: false,
     };
   }
 
@@ -304,7 +304,7 @@ export class FileSnapshotStore implements SnapshotStore {
   }
 
   #deletePartialFile(partialFile: PartialFile): void {
-    partialFile.isDropped = true;
+    partialFile.isBeingDeleted = true;
     const remove = async (): Promise<void> => {
       await partialFile.lastOperation;
       if (partialFile.handle !== null) await this.#disk.closeFile(partialFile.handle);

@@ -34,7 +34,7 @@ export interface PartialFile extends SnapshotHeader {
   /** Settles when the last operation started on the file has finished. */
   lastOperation: Promise<void>;
   /** The file is being deleted, and accepts no more writes. */
-  isDropped: boolean;
+  isBeingDeleted: boolean;
 }
 
 interface WriterOptions {
@@ -187,7 +187,7 @@ export class FileSnapshotReceiver implements SnapshotReceiver {
       if (partialFile.storedBytes + chunk.length > partialFile.totalBytes) {
         this.#exceedsDeclaredSize = true;
       }
-      if (this.#exceedsDeclaredSize || this.#isAborted || partialFile.isDropped) return;
+      if (this.#exceedsDeclaredSize || this.#isAborted || partialFile.isBeingDeleted) return;
       const handle = await this.#open();
       await this.#disk.write(handle, chunk, HEADER_BYTES + partialFile.storedBytes);
       this.#unsyncedBytes += chunk.length;
@@ -206,7 +206,7 @@ export class FileSnapshotReceiver implements SnapshotReceiver {
   finish(done: (isValid: boolean) => void, check?: ContentCheck): void {
     const partialFile = this.#partialFile;
     const finish = async (): Promise<boolean> => {
-      if (partialFile.isDropped) return false;
+      if (partialFile.isBeingDeleted) return false;
       const handle = await this.#open();
       await handle.datasync();
       const shouldContinue = (): boolean => !this.#disk.isStopped;
@@ -215,7 +215,7 @@ export class FileSnapshotReceiver implements SnapshotReceiver {
         (await readBackAndVerify(handle, partialFile, check, shouldContinue));
       if (!shouldContinue()) return false;
       const isValid = isIntact && (check?.finish(true) ?? true);
-      if (!this.#isAborted && !partialFile.isDropped) await this.#onEnd(partialFile, isValid);
+      if (!this.#isAborted && !partialFile.isBeingDeleted) await this.#onEnd(partialFile, isValid);
       return isValid;
     };
     this.#run("finishing a received snapshot", finish, done);

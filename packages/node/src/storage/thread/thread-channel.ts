@@ -142,7 +142,7 @@ export class RequestReceiver {
   listen(onRequest: (request: StorageRequest) => void): void {
     const serve = (): void => {
       Atomics.store(this.#controlWords, IS_POLLING_WORD, 1);
-      for (let left = REQUESTS_PER_TURN; left > 0; left -= 1) {
+      for (let requestsLeft = REQUESTS_PER_TURN; requestsLeft > 0; requestsLeft -= 1) {
         Atomics.wait(
           this.#controlWords,
           SENT_COUNT_WORD,

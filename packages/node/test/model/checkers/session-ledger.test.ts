@@ -31,7 +31,7 @@ function copy(clusterTimeMs: number): Uint8Array {
 test("SessionLedger: catches a duplicate write whose result differs from the original's (Diss. §6.3)", () => {
   const [ledger, copies] = ledgerOf(2, 3);
   for (const entry of copies) ledger.checkApplied("n1", entry, done);
-  assert.equal(ledger.effectIndexOf(1, 1), 2);
+  assert.equal(ledger.executionIndexOf(1, 1), 2);
   const ofRepeat = { ...done, at: { index: 3, term: 1 } };
   for (const wrong of [{ ...done, revision: 2 }, ofRepeat, expired]) {
     assertViolates("Exactly Once", () => {

@@ -88,11 +88,11 @@ export class AdmissionReader {
   }
 
   /** Bytes buffered for incomplete bodies and unprocessed input. */
-  get heldBytes(): number {
+  get bufferedBytes(): number {
     let bytes =
       this.#buffer.length +
       (this.#completeBody?.length ?? 0) +
-      (this.#fragmentReader?.heldBytes ?? 0);
+      (this.#fragmentReader?.bufferedBytes ?? 0);
     for (const chunk of this.#chunks) bytes += chunk.length;
     return bytes;
   }

@@ -106,7 +106,7 @@ export class Pacer {
   }
 
   /** While suspended, everything is written at once and only the socket applies backpressure. */
-  setBypassed(isSuspended: boolean): void {
+  setPacingSuspended(isSuspended: boolean): void {
     this.#isPacingSuspended = isSuspended;
     this.#sendBacklogAndPings();
   }

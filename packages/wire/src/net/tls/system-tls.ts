@@ -14,7 +14,7 @@ import { parseIdentityUri, plainSerial } from "../../protocol/identity.ts";
 import type { Address } from "../address.ts";
 import type { SecureDial } from "../network-stack.ts";
 import {
-  rejectionFrom,
+  certificateProblemFromCode,
   plaintextServerError,
   serverCertificateError,
   unusableCertificateError,
@@ -110,7 +110,7 @@ export function connectSecurely({ host, port }: Address, dial: SecureDial): Sock
       ? error.code
       : socket.authorizationError;
     if (typeof code === "string") {
-      dial.onFailed(serverCertificateError(address, rejectionFrom(code)));
+      dial.onFailed(serverCertificateError(address, certificateProblemFromCode(code)));
     } else if (
       PLAINTEXT_REPLY_ERROR_PATTERN.test(`${error.code} ${error.message.replaceAll(" ", "_")}`)
     ) {
@@ -173,19 +173,19 @@ export class TlsAcceptor {
 /**
  * Reads the other side's identity from its certificate. The identity is normally a `quorate://` URI
  * among the subject alternative names. A certificate from an external CA may have no such URI. Its
- * common name is then taken as the name of a user in the cluster `userClusterId`, unless that
+ * common name is then taken as the name of a user in the cluster `fallbackClusterId`, unless that
  * argument is null.
  */
 function readPeerCertificate(
   socket: TLSSocket,
-  userClusterId: string | null,
+  fallbackClusterId: string | null,
 ): RemoteCertificate | undefined {
   const certificate = socket.getPeerCertificate(true) as Partial<DetailedPeerCertificate> | null;
   if (certificate?.raw === undefined) return undefined;
   // Check `authorized` first, because Node.js also returns the names in a certificate that it could
   // not verify.
   if (!socket.authorized) {
-    return { identity: null, ...rejectionFrom(String(socket.authorizationError)) };
+    return { identity: null, ...certificateProblemFromCode(String(socket.authorizationError)) };
   }
   const { subjectaltname = "", subject, serialNumber = "", valid_to: validTo = "" } = certificate;
   // Splitting is safe: Node.js quotes and escapes a name that contains a comma, so one name cannot
@@ -194,7 +194,7 @@ function readPeerCertificate(
   const [uri] = uris;
   const holder =
     uri === undefined
-      ? userFromCommonName(subject?.CN, userClusterId)
+      ? userFromCommonName(subject?.CN, fallbackClusterId)
       : parseIdentityUri(uri.slice(4));
   if (holder === null || uris.length > 1) {
     const detail = "it needs exactly one valid quorate:// URI name";
@@ -216,11 +216,12 @@ function userFromCommonName(
 
 function readChain(leafCertificate: Partial<DetailedPeerCertificate>): Uint8Array[] {
   const chain: Uint8Array[] = [];
-  let link: Partial<DetailedPeerCertificate> | undefined = leafCertificate;
-  while (link?.raw !== undefined && chain.length < CHAIN_LENGTH_MAX) {
-    chain.push(link.raw);
+  let certificate: Partial<DetailedPeerCertificate> | undefined = leafCertificate;
+  while (certificate?.raw !== undefined && chain.length < CHAIN_LENGTH_MAX) {
+    chain.push(certificate.raw);
     // The chain ends at the root CA, which is its own issuer.
-    link = link.issuerCertificate === link ? undefined : link.issuerCertificate;
+    certificate =
+      certificate.issuerCertificate === certificate ? undefined : certificate.issuerCertificate;
   }
   return chain;
 }

@@ -43,7 +43,7 @@ const REMEDIES: Readonly<Record<CertificateFailure, string>> = {
 };
 
 /** Why a certificate is not accepted. */
-export interface Rejection {
+export interface CertificateProblem {
   readonly failure: CertificateFailure;
   readonly detail: string;
 }
@@ -58,8 +58,8 @@ export function checkCallerCertificate(
   hello: Hello,
 ): HelloRefused | null {
   if (hello.role !== "peer") return refuseClient(certificate, clusterId);
-  const rejection = checkNodeCertificate(certificate, clusterId, hello.from);
-  return rejection === null ? null : createRefusal(`the certificate of ${hello.from}`, rejection);
+  const problem = checkNodeCertificate(certificate, clusterId, hello.from);
+  return problem === null ? null : createRefusal(`the certificate of ${hello.from}`, problem);
 }
 
 /**
@@ -70,10 +70,10 @@ export function refuseClient(
   certificate: RemoteCertificate | undefined,
   clusterId: string | null,
 ): HelloRefused | null {
-  const rejection = certificate === undefined ? null : checkValidForCluster(certificate, clusterId);
+  const problem = certificate === undefined ? null : checkValidForCluster(certificate, clusterId);
   // The message does not name the client. The name in a client's hello identifies its program, not
   // the user whom the certificate belongs to.
-  return rejection === null ? null : createRefusal("the certificate of the client", rejection);
+  return problem === null ? null : createRefusal("the certificate of the client", problem);
 }
 
 /**
@@ -84,10 +84,10 @@ export function checkNodeCertificate(
   certificate: RemoteCertificate | undefined,
   clusterId: string | null,
   id: string | null,
-): Rejection | null {
+): CertificateProblem | null {
   if (certificate === undefined) return { failure: "wrongIdentity", detail: "none was presented" };
-  const rejection = checkValidForCluster(certificate, clusterId);
-  if (rejection !== null || certificate.identity === null) return rejection;
+  const problem = checkValidForCluster(certificate, clusterId);
+  if (problem !== null || certificate.identity === null) return problem;
   if (identifiesNode(certificate.identity, id)) return null;
   const detail = `it names ${identityUri(certificate.identity)}, not ${id === null ? "a node" : `the node ${id}`}`;
   return { failure: "wrongIdentity", detail };
@@ -100,24 +100,27 @@ function identifiesNode({ kind, name }: Identity, id: string | null): boolean {
 function checkValidForCluster(
   certificate: RemoteCertificate,
   clusterId: string | null,
-): Rejection | null {
+): CertificateProblem | null {
   if (certificate.identity === null) return certificate;
   const actual = certificate.identity.clusterId;
   if (clusterId === null || actual === clusterId) return null;
   return { failure: "otherCluster", detail: `${actual}, not ${clusterId}` };
 }
 
-function createRefusal(subject: string, { failure, detail }: Rejection): HelloRefused {
+function createRefusal(subject: string, { failure, detail }: CertificateProblem): HelloRefused {
   const message = `${subject} ${FAILURE_DESCRIPTIONS[failure]} (${detail})`;
   return { type: "HelloRefused", code: "certificate", message, remedy: REMEDIES[failure] };
 }
 
 /** The error for an outbound connection that rejects the server's certificate. */
-export function serverCertificateError(address: string, rejection: Rejection): ConnectionError {
+export function serverCertificateError(
+  address: string,
+  problem: CertificateProblem,
+): ConnectionError {
   return createTlsError(
     address,
-    createRefusal("the server's certificate", rejection),
-    rejection.failure,
+    createRefusal("the server's certificate", problem),
+    problem.failure,
   );
 }
 
@@ -172,8 +175,8 @@ const FAILURE_BY_CODE: Readonly<Record<string, CertificateFailure>> = {
 
 /**
  * Converts the TLS library's verification error code, such as `CERT_HAS_EXPIRED`, to a
- * {@link Rejection}.
+ * {@link CertificateProblem}.
  */
-export function rejectionFrom(code: string): Rejection {
+export function certificateProblemFromCode(code: string): CertificateProblem {
   return { failure: FAILURE_BY_CODE[code] ?? "untrusted", detail: code };
 }

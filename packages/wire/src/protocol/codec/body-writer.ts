@@ -55,10 +55,10 @@ export function packFrame(fields: readonly unknown[], bodyMaxBytes: number): Uin
   const [firstPart] = parts;
   if (firstPart?.length === frameBytes) return firstPart;
   const frame = unclearedBytes(frameBytes);
-  let at = 0;
+  let offset = 0;
   for (const part of parts) {
-    frame.set(part, at);
-    at += part.length;
+    frame.set(part, offset);
+    offset += part.length;
   }
   return frame;
 }
@@ -79,7 +79,7 @@ export function packFrameParts(
   );
   const zeroCopyField = fieldIndex === -1 ? null : fields[fieldIndex];
   if (zeroCopyField instanceof PackedField) {
-    return packWithPackedField(fields, fieldIndex, zeroCopyField, { bodyMaxBytes, emitPart });
+    return packWithPreEncodedField(fields, fieldIndex, zeroCopyField, { bodyMaxBytes, emitPart });
   }
   if (isSentWithoutCopy(zeroCopyField)) {
     return packWithZeroCopyField(fields, fieldIndex, zeroCopyField, {
@@ -148,7 +148,7 @@ function packWithZeroCopyField(
  * Packs a frame in which one field is already encoded. A one-byte MessagePack nil is packed as a
  * placeholder for that field. The field's bytes are then emitted instead of the placeholder.
  */
-function packWithPackedField(
+function packWithPreEncodedField(
   fields: readonly unknown[],
   fieldIndex: number,
   { bytes }: PackedField,
@@ -170,7 +170,7 @@ function packWithPackedField(
  * fields.
  */
 function measureHead(fields: readonly unknown[], count: number): number {
-  const { start, end } = pack(fields.map((field, at) => (at < count ? field : null)));
+  const { start, end } = pack(fields.map((field, index) => (index < count ? field : null)));
   // Each nil takes one byte.
   return end - start - (fields.length - count);
 }

@@ -8,10 +8,10 @@ export const TEXT_MAX_UNITS = 512;
  * Maximum length of a `host:port`, in UTF-16 code units: 253 for a DNS name, 1 for the colon and 5
  * for the port.
  */
-const ADDRESS_MAX_UNITS = 259;
+const ADDRESS_MAX_CODE_UNITS = 259;
 
 /** Maximum length of a client name, software version or capability, in UTF-16 code units. */
-const NAME_MAX_UNITS = 64;
+const NAME_MAX_CODE_UNITS = 64;
 
 /** Validates a decoded value, or throws a {@link DecodeError} that names `field`. */
 export type Check<T> = (value: unknown, field: string) => T;
@@ -87,12 +87,12 @@ export function asString(value: unknown, field: string): string {
 
 /** A `host:port`. Only its length is checked here; `dial` parses it. */
 export function asAddress(value: unknown, field: string): string {
-  return asText(value, field, ADDRESS_MAX_UNITS);
+  return asText(value, field, ADDRESS_MAX_CODE_UNITS);
 }
 
 /** A client name, software version or capability: 1 to 64 UTF-16 code units. */
 export function asName(value: unknown, field: string): string {
-  const name = asText(value, field, NAME_MAX_UNITS);
+  const name = asText(value, field, NAME_MAX_CODE_UNITS);
   if (name === "") throw badField(field, "a name");
   return name;
 }

@@ -19,11 +19,11 @@ import { ByteParts } from "./byte-parts.ts";
 
 const HEADER_BYTES = 25;
 const CHECKSUM_OFFSET = 4;
-const CHECKSUMMED_FROM = 8;
+const CHECKSUMMED_RANGE_START = 8;
 const INDEX_OFFSET = 8;
 const TERM_OFFSET = 16;
 const KIND_OFFSET = 24;
-const CHECKSUMMED_HEADER_BYTES = HEADER_BYTES - CHECKSUMMED_FROM;
+const CHECKSUMMED_HEADER_BYTES = HEADER_BYTES - CHECKSUMMED_RANGE_START;
 
 const ENTRY_KINDS_BY_CODE: readonly EntryKind[] = ["noop", "command", "configuration"];
 
@@ -63,8 +63,8 @@ function cacheChecksum(entry: LogEntry, checksum: number): number {
  * its nullable return type remain only for compatibility with release 0.1. It never returns null.
  * Use `crc32` from `node:zlib` instead.
  */
-export function checksumOfEnd(_entry: LogEntry, end: Uint8Array): number | null {
-  return checksumOf(end);
+export function checksumOfEnd(_entry: LogEntry, bytes: Uint8Array): number | null {
+  return checksumOf(bytes);
 }
 
 /** Size of one entry's record, in bytes. */
@@ -119,7 +119,10 @@ export function encodeEntriesWithoutCopy(entries: readonly LogEntry[]): BytePart
     writeHeader(view, 0, entry);
     const checksum =
       checksumCache.get(entry) ??
-      cacheChecksum(entry, checksumOf(entry.data, checksumOf(header.subarray(CHECKSUMMED_FROM))));
+      cacheChecksum(
+        entry,
+        checksumOf(entry.data, checksumOf(header.subarray(CHECKSUMMED_RANGE_START))),
+      );
     view.setUint32(CHECKSUM_OFFSET, checksum);
     parts.push(header);
     if (entry.data.length > 0) parts.push(entry.data);
@@ -244,7 +247,7 @@ function writeHeader(view: DataView, at: number, entry: LogEntry): number {
     throw new EncodeError("tooLarge", `entry ${entry.index} has ${entry.data.byteLength} bytes`);
   }
   const end = at + entryRecordBytes(entry);
-  view.setUint32(at, end - at - CHECKSUMMED_FROM);
+  view.setUint32(at, end - at - CHECKSUMMED_RANGE_START);
   writeUint64(view, at + INDEX_OFFSET, entry.index);
   writeUint64(view, at + TERM_OFFSET, entry.term);
   view.setUint8(at + KIND_OFFSET, ENTRY_KINDS_BY_CODE.indexOf(entry.kind));
@@ -256,7 +259,7 @@ function writeRecord(bytes: Uint8Array, view: DataView, at: number, entry: LogEn
   copyShared(entry.data, bytes, at + HEADER_BYTES);
   const checksum =
     checksumCache.get(entry) ??
-    cacheChecksum(entry, checksumOf(bytes.subarray(at + CHECKSUMMED_FROM, end)));
+    cacheChecksum(entry, checksumOf(bytes.subarray(at + CHECKSUMMED_RANGE_START, end)));
   view.setUint32(at + CHECKSUM_OFFSET, checksum);
   return end;
 }
@@ -275,14 +278,14 @@ function readRecord(
   if (size < CHECKSUMMED_HEADER_BYTES || size > CHECKSUMMED_HEADER_BYTES + ENTRY_DATA_MAX_BYTES) {
     throw badEntry("size", `has an invalid size of ${size} bytes`);
   }
-  if (CHECKSUMMED_FROM + size > remainingBytes) {
+  if (CHECKSUMMED_RANGE_START + size > remainingBytes) {
     throw new DecodeError("truncated", "the bytes end inside an entry");
   }
-  const end = at + CHECKSUMMED_FROM + size;
+  const end = at + CHECKSUMMED_RANGE_START + size;
   const storedChecksum = view.getUint32(at + CHECKSUM_OFFSET);
   const checksum = isAlreadyVerified
     ? storedChecksum
-    : checksumOf(bytes.subarray(at + CHECKSUMMED_FROM, end));
+    : checksumOf(bytes.subarray(at + CHECKSUMMED_RANGE_START, end));
   const index = readUint64(view, at + INDEX_OFFSET);
   const term = readUint64(view, at + TERM_OFFSET);
   if (checksum !== storedChecksum) {

@@ -143,20 +143,24 @@ export function selectionFields(selection: RangeSelection): unknown[] {
 }
 
 /** Decodes the parameters of a range read, starting at `fields[at]`. */
-export function decodeSelectionAt(fields: t.Fields, at: number, field: string): RangeSelection {
+export function decodeSelectionAt(
+  fields: t.Fields,
+  startIndex: number,
+  field: string,
+): RangeSelection {
   return {
-    key: asBytes(fields[at], `${field}.key`),
-    rangeEnd: asBytes(fields[at + 1], `${field}.rangeEnd`),
-    revision: asInteger(fields[at + 2], `${field}.revision`),
-    limit: asInteger(fields[at + 3], `${field}.limit`),
-    sortOrder: asSortOrder(fields[at + 4], `${field}.sortOrder`),
-    sortTarget: asSortTarget(fields[at + 5], `${field}.sortTarget`),
-    keysOnly: asBoolean(fields[at + 6], `${field}.keysOnly`),
-    countOnly: asBoolean(fields[at + 7], `${field}.countOnly`),
-    minModRevision: asInteger(fields[at + 8], `${field}.minModRevision`),
-    maxModRevision: asInteger(fields[at + 9], `${field}.maxModRevision`),
-    minCreateRevision: asInteger(fields[at + 10], `${field}.minCreateRevision`),
-    maxCreateRevision: asInteger(fields[at + 11], `${field}.maxCreateRevision`),
+    key: asBytes(fields[startIndex], `${field}.key`),
+    rangeEnd: asBytes(fields[startIndex + 1], `${field}.rangeEnd`),
+    revision: asInteger(fields[startIndex + 2], `${field}.revision`),
+    limit: asInteger(fields[startIndex + 3], `${field}.limit`),
+    sortOrder: asSortOrder(fields[startIndex + 4], `${field}.sortOrder`),
+    sortTarget: asSortTarget(fields[startIndex + 5], `${field}.sortTarget`),
+    keysOnly: asBoolean(fields[startIndex + 6], `${field}.keysOnly`),
+    countOnly: asBoolean(fields[startIndex + 7], `${field}.countOnly`),
+    minModRevision: asInteger(fields[startIndex + 8], `${field}.minModRevision`),
+    maxModRevision: asInteger(fields[startIndex + 9], `${field}.maxModRevision`),
+    minCreateRevision: asInteger(fields[startIndex + 10], `${field}.minCreateRevision`),
+    maxCreateRevision: asInteger(fields[startIndex + 11], `${field}.maxCreateRevision`),
   };
 }
 

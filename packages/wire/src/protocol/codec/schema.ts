@@ -126,7 +126,7 @@ export function textUpTo(maxCodeUnits: number): Field<string> {
 }
 
 /** A string enum: the value must be one of `words`. */
-export function word<const T extends string>(
+export function stringEnum<const T extends string>(
   words: readonly T[],
   label = words.map((choice) => `\`${choice}\``).join(" / "),
 ): Field<T> {
@@ -213,15 +213,15 @@ export function optional<T>(field: Field<T>, absent?: null | false | 0): Optiona
 /** A property that is true or missing. */
 export const flag = optional(boolean as Field<true>, false);
 /** Like {@link flag}, but any value other than true is read as missing instead of rejected. */
-export const laxFlag = decodedBy(flag, (value) => (value === true ? true : undefined));
+export const lenientFlag = decodedBy(flag, (value) => (value === true ? true : undefined));
 
 /** Wraps `field` so that MessagePack's nil is decoded as if the field were missing. */
-export function orNil<F extends Field<unknown>>(field: F): F {
+export function nilAsMissing<F extends Field<unknown>>(field: F): F {
   return { ...field, decode: (value, name) => field.decode(value ?? undefined, name) };
 }
 
 /** Wraps `field` so that an empty list is decoded as if the field were missing. */
-export function orEmpty<T>(field: Optional<readonly T[]>): Optional<readonly T[]> {
+export function emptyAsMissing<T>(field: Optional<readonly T[]>): Optional<readonly T[]> {
   return decodedBy(field, (value, name) => {
     const values = field.decode(value, name);
     return values?.length === 0 ? undefined : values;
@@ -235,7 +235,7 @@ export function orEmpty<T>(field: Optional<readonly T[]>): Optional<readonly T[]
 type FieldNamer = (parent: string, key: string, at: number) => string;
 const NAME_BY_KEY: FieldNamer = (parent, key) => `${parent}.${key}`;
 /** Reports an error in a field under the name of the enclosing structure, without the field's key. */
-export const NAME_AS_PARENT: FieldNamer = (parent) => parent;
+export const PARENT_NAME_ONLY: FieldNamer = (parent) => parent;
 
 /** An object that is sent as the array of its fields. Further elements are ignored. */
 export function tuple<S extends Schema>(
@@ -293,7 +293,11 @@ export function variants<V extends Readonly<Record<string, Schema>>>(
 ): Field<{ [K in keyof V]: ObjectOf<V[K], { readonly kind: K }> }[keyof V]> {
   const kinds = Object.keys(schemas);
   const variantFields = kinds.map((kind) =>
-    (form === "map" ? map : tuple)(label, { kind: word([kind]), ...schemas[kind] }, nameField),
+    (form === "map" ? map : tuple)(
+      label,
+      { kind: stringEnum([kind]), ...schemas[kind] },
+      nameField,
+    ),
   );
   const fieldOf = (kind: unknown) => variantFields[kinds.indexOf(kind as string)] as Field<never>;
   return {

@@ -192,7 +192,7 @@ function readOperation(steps: StepReader, depth: number): Operation {
  * - deleteRange: [DELETE_RANGE, deleted, prevKvs]
  * - txn: [TXN, succeeded, responses.length], followed by the steps of those responses
  */
-export function answerFields(answer: TransactionAnswer): unknown[][] {
+export function transactionAnswerToSteps(answer: TransactionAnswer): unknown[][] {
   const steps: unknown[][] = [];
   addAnswer(steps, answer);
   return steps;

@@ -131,7 +131,7 @@ export const Watch = define(
      * The request ids of other watches on this connection that get the same events. Absent means
      * none.
      */
-    alsoFor: t.orEmpty(t.optional(t.list(t.integer))),
+    alsoFor: t.emptyAsMissing(t.optional(t.list(t.integer))),
   }),
 );
 export type WatchRequest = RequestOf<typeof Watch>;

@@ -103,7 +103,7 @@ export const ChangeMembers = define(
   OPERATOR_REQUEST_RULES,
   t.converted(
     message("ChangeMembers", 0x2a, {
-      kind: t.word(["add", "promote", "remove", "replace", "updateAddress"]),
+      kind: t.stringEnum(["add", "promote", "remove", "replace", "updateAddress"]),
       id: t.identifier,
       withId: fieldOnlyForKinds(t.identifier, "replace"),
       address: fieldOnlyForKinds(t.address, "add", "replace", "updateAddress"),

@@ -27,8 +27,8 @@ const REASON = t.custom("word or nil", (value, name): ErrorReason | null => {
 /** The reply to any request that failed. */
 export interface ErrorReply extends t.Of<typeof REPLY> {}
 const REPLY = message("ErrorReply", 0x3f, {
-  code: t.word<RequestErrorCode>(REQUEST_ERROR_CODES, "word"),
-  outcome: t.word<Outcome>(["notApplied", "unknown"]),
+  code: t.stringEnum<RequestErrorCode>(REQUEST_ERROR_CODES, "word"),
+  outcome: t.stringEnum<Outcome>(["notApplied", "unknown"]),
   message: t.truncatedText,
   leaderId: t.nullable(t.identifier),
   /** The leader's `host:port`, if known. */

@@ -30,7 +30,7 @@ export const Found = define(
      * `create` may be sent only once every initial member has accepted `reserve` with this ballot.
      * In a restore, each of them must also have stored the restored state.
      */
-    step: t.word(["reserve", "create"]),
+    step: t.stringEnum(["reserve", "create"]),
     ...RESERVATION,
     // `RESERVATION` is shared with status replies, which encode each initial member as a map. This
     // request encodes each as a pair, so it overrides the field. The field keeps its position in
@@ -94,7 +94,7 @@ export const Join = define(
     staysLearner: t.boolean,
   }),
   message("JoinReply", 0x89, {
-    state: t.word(["waiting", "admitted", "done", "retired"]),
+    state: t.stringEnum(["waiting", "admitted", "done", "retired"]),
     /** Whether the node stays a learner, because it replaces a learner that was not meant to vote. */
     staysLearner: t.boolean,
     /** What blocks the join, for the operator. Empty if nothing does. */
@@ -120,7 +120,7 @@ export const Recover = define(
      * `inspect` changes nothing. `seal` takes the node out of its old cluster and sets its data
      * aside. `unseal` undoes that.
      */
-    step: t.word(["inspect", "seal", "unseal"]),
+    step: t.stringEnum(["inspect", "seal", "unseal"]),
     /** Required for `seal`. */
     plan: t.nullable<RecoveryPlan>(RECOVERY_PLAN),
   }),

@@ -145,7 +145,7 @@ function scalarCell(value: unknown): unknown {
     return survivesUtf8 ? value : tagged("utf16", Buffer.from(value, "utf16le"));
   }
   // NaN is encoded as a constant because its bit pattern depends on the processor.
-  const constant = CONSTANTS.findIndex((one) => Object.is(one, value));
+  const constant = CONSTANTS.findIndex((candidate) => Object.is(candidate, value));
   return constant === -1 ? value : tagged("constant", constant);
 }
 

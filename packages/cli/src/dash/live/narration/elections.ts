@@ -26,19 +26,21 @@ type VoteReply = TraceEvent<MessageFact>;
 export function narrateElections(context: LiveContext): Narration[] {
   const { recentEvents, runningNodes } = context;
   const wins = recentEvents.filter(
-    (one) => isTransition(one, "won") && stateIfStillLeader(one, context) !== undefined,
+    (event) => isTransition(event, "won") && stateIfStillLeader(event, context) !== undefined,
   );
   const isRunning = ({ nodeId }: LiveEvent): boolean =>
-    runningNodes.some((one) => one.nodeId === nodeId);
+    runningNodes.some((node) => node.nodeId === nodeId);
   // Narrate only each node's latest campaign. Skip the campaign if it is over: the node's term has
   // changed, a node has since won the election, or the candidate now follows a leader.
   const campaigns = runningNodes.flatMap(({ nodeId, after, detail }) => {
     const campaign = context.events.findLast(
-      (one) =>
-        one.nodeId === nodeId && (isTransition(one, "candidate") || isTransition(one, "preVote")),
+      (event) =>
+        event.nodeId === nodeId &&
+        (isTransition(event, "candidate") || isTransition(event, "preVote")),
     );
     const isDecided = context.events.some(
-      (one) => isTransition(one, "won") && one.term === campaign?.term && one.atMs >= campaign.atMs,
+      (event) =>
+        isTransition(event, "won") && event.term === campaign?.term && event.atMs >= campaign.atMs,
     );
     if (campaign?.after.term !== after.term || isDecided) return [];
     return isTransition(campaign, "candidate") &&
@@ -88,13 +90,14 @@ function narrateWin(win: LiveEvent, { events, leaders }: LiveContext): Narration
   // recovery from quorum loss, the removed voters may have held a separate election with the same
   // term number.
   const relevantEvents = events.filter(
-    (one) => one.atMs <= atMs && (one.nodeId === nodeId || isVoter(configuration, one.nodeId)),
+    (event) =>
+      event.atMs <= atMs && (event.nodeId === nodeId || isVoter(configuration, event.nodeId)),
   );
   const votes = voteClauses(voteRepliesIn(term, relevantEvents));
   const majority =
     configuration.votersOutgoing.length > 0 ? "majorities of both C_old and C_new" : "a majority";
   const winClause = `${nodeId} has ${majority} and is the leader`;
-  const rival = leaders.find((one) => one.nodeId !== nodeId && one.after.term === term);
+  const rival = leaders.find((leader) => leader.nodeId !== nodeId && leader.after.term === term);
   if (rival !== undefined) {
     const text = `${winClause} of term ${term}. But so is ${rival.nodeId}: two leaders in one term can both commit. Raft forbids this.`;
     return { text, atMs, recencyBonus: 0.5 };
@@ -117,7 +120,7 @@ function narrateCampaign(campaign: LiveEvent, context: LiveContext): Narration {
   const { nodeId, term, configuration } = campaign;
   const { events } = context;
   const isPreVote = isTransition(campaign, "preVote");
-  const winner = events.find((one) => isTransition(one, "won") && one.term === term)?.nodeId;
+  const winner = events.find((event) => isTransition(event, "won") && event.term === term)?.nodeId;
   if (winner !== undefined && !isPreVote) {
     const text = lateCampaignText(campaign, winner, events);
     return { text, atMs: campaign.atMs, recencyBonus: context.leaders.length > 0 ? -12 : 0 };
@@ -150,7 +153,7 @@ function lateCampaignText(
     .filter(
       ({ fact: { message } }) => message.type === "RequestVoteReply" && message.term === term,
     );
-  if (replies.some((one) => one.fact.kind === "receive" && one.nodeId === nodeId)) {
+  if (replies.some((reply) => reply.fact.kind === "receive" && reply.nodeId === nodeId)) {
     return `${nodeId} ${requestClause} in vain, as ${winner} has won it. At its next timeout, it can try term ${term + 1}.`;
   }
   return replies.some(({ fact }) => fact.kind === "send" && fact.peer === nodeId)
@@ -177,7 +180,7 @@ function campaignText(
     ),
   );
   const hasAnswered = ({ nodeId }: LiveEvent): boolean =>
-    replies.some((one) => one.nodeId === nodeId);
+    replies.some((reply) => reply.nodeId === nodeId);
   const nonCandidates = runningNodes.filter(({ nodeId }) => !candidates.includes(nodeId));
   const awaitsReplies =
     nonCandidates.length === 0 ? replies.length === 0 : !nonCandidates.some(hasAnswered);
@@ -200,7 +203,7 @@ function preVoteText({ nodeId, term }: LiveEvent, replies: readonly VoteReply[])
   }
   const granted = nodeIdsOf(replies.filter(isGranted));
   const grants = granted.length === 0 ? [] : [subjectAndVerb(granted, "agrees", "agree")];
-  const refusals = refusalClauses(replies.filter((one) => !isGranted(one)));
+  const refusals = refusalClauses(replies.filter((reply) => !isGranted(reply)));
   const wordings = [
     [requestClause, ...grants, ...refusals],
     [requestClause, ...refusals.toSorted((a, b) => b.length - a.length).slice(0, 1)],

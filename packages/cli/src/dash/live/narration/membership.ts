@@ -1,7 +1,7 @@
 import { formatList } from "../../../output/format-list.ts";
 import type { LiveEvent } from "../activity.ts";
 import { entriesAppendedIn, entriesBetween, entriesCommittedIn } from "../entries.ts";
-import { knownHoldersOf, type LiveContext, stateIfStillLeader } from "../live-context.ts";
+import { nodesKnownToStore, type LiveContext, stateIfStillLeader } from "../live-context.ts";
 import { describeQuorumCount, firstThatFits, type Narration } from "./narration.ts";
 
 /**
@@ -65,15 +65,15 @@ export function uncommittedChangeText(leader: LiveEvent): string | null {
     ({ index }) => index === detail?.configurationIndex,
   );
   if (entry?.term !== after.term || entry.kind === "members") return null;
-  const copiesClause = `${nodeId} knows of ${describeQuorumCount(configuration, knownHoldersOf(leader, entry.index), "copies")}`;
+  const replicaCountText = `${nodeId} knows of ${describeQuorumCount(configuration, nodesKnownToStore(leader, entry.index), "copies")}`;
   if (entry.kind === "joint") {
-    return `${nodeId} appends C_old,new: in this joint phase, every decision needs both majorities. ${copiesClause}…`;
+    return `${nodeId} appends C_old,new: in this joint phase, every decision needs both majorities. ${replicaCountText}…`;
   }
   const appendClause = `Both majorities have C_old,new, so it is committed, and ${nodeId} appends C_new`;
   return configuration.voters.includes(nodeId)
     ? firstThatFits(
-        `${appendClause}, where only the new voters count. ${copiesClause}…`,
-        `${appendClause}. ${copiesClause}…`,
+        `${appendClause}, where only the new voters count. ${replicaCountText}…`,
+        `${appendClause}. ${replicaCountText}…`,
       )
     : `${appendClause}. It is not in C_new, so it leads without counting itself…`;
 }

@@ -30,13 +30,13 @@ export function describeSteadyState(context: LiveContext, scene: Scene): string 
     );
     return `${latestLeader.id} leads term ${latestLeader.term}, and ${olderLeadersText}. A majority has moved on to the later term, so no older leader can commit a new write.`;
   }
-  if (leaders[0] !== undefined) return leaderText(leaders[0], context);
+  if (leaders[0] !== undefined) return describeLeader(leaders[0], context);
   if (latestLeader !== undefined) return `${latestLeader.id} is the leader.`;
   if (nodes.some(({ unavailableReason }) => unavailableReason === "unknown")) {
     return "None of the nodes that reply is the leader.";
   }
   if (configuration !== null && !hasQuorum(configuration, (id) => runningIds.includes(id))) {
-    return minorityText(configuration, runningIds);
+    return describeMissingQuorum(configuration, runningIds);
   }
   return (
     orphanedWriteText(context) ??
@@ -44,7 +44,10 @@ export function describeSteadyState(context: LiveContext, scene: Scene): string 
   );
 }
 
-function minorityText(configuration: Configuration, runningIds: readonly string[]): string {
+function describeMissingQuorum(
+  configuration: Configuration,
+  runningIds: readonly string[],
+): string {
   const { count, needed, inNewConfig } = countVoters(configuration, runningIds);
   const openingClause =
     inNewConfig === undefined
@@ -58,7 +61,7 @@ function minorityText(configuration: Configuration, runningIds: readonly string[
  * a write or a membership change. Otherwise says whether it can reach the other voters. `leader` is
  * a trace event of the leader, and `leader.after` is the leader's state after that event.
  */
-function leaderText(leader: LiveEvent, context: LiveContext): string {
+function describeLeader(leader: LiveEvent, context: LiveContext): string {
   const { nodeId, configuration, after } = leader;
   const waitingText =
     confirmationText(leader, context) ??

@@ -20,7 +20,7 @@ import {
 import {
   hasEntry,
   nodeIdsOf,
-  knownHoldersOf,
+  nodesKnownToStore,
   mayReach,
   type LiveContext,
   stateIfStillLeader,
@@ -66,9 +66,12 @@ function pendingEntry(leader: LiveEvent, context: LiveContext): NamedEntry | und
 }
 
 /** The nodes that have `entry` on disk, whether or not a leader knows it. */
-function holdersOf(entry: NamedEntry, { stateByNode, entryAt }: LiveContext): string[] {
+function nodesStoringEntry(
+  entry: NamedEntry,
+  { latestEventByNode, entryAt }: LiveContext,
+): string[] {
   const { index, term, nodeId } = entry;
-  const holders = [...stateByNode.values()].filter(
+  const holders = [...latestEventByNode.values()].filter(
     (nodeState) => hasEntry(nodeState, entry) && (nodeState.detail?.durableIndex ?? 0) >= index,
   );
   return nodeIdsOf(holders).filter(
@@ -116,7 +119,7 @@ export function pendingWriteText(leader: LiveEvent, context: LiveContext): strin
   if (entry === undefined) return null;
   const { nodeId, after, configuration } = leader;
   const { name, index, term } = entry;
-  const holders = holdersOf(entry, context);
+  const holders = nodesStoringEntry(entry, context);
   if (term < after.term) {
     if (context.commitsOldTermEntries === true) {
       return `${nodeId} has inherited ${name} from term ${term}. It lacks the rule, so it will commit that as soon as it knows that a majority has it…`;
@@ -130,7 +133,7 @@ export function pendingWriteText(leader: LiveEvent, context: LiveContext): strin
   const appendClause = `${nodeId} appends ${name} to its log`;
   const storeClause =
     followers.length === 0 ? "" : `; ${subjectAndVerb(followers, "stores", "store")} it`;
-  const knownHolders = knownHoldersOf(leader, index);
+  const knownHolders = nodesKnownToStore(leader, index);
   const countClause =
     knownHolders.length === 0
       ? "waits until it knows that a majority has it on disk"
@@ -187,15 +190,15 @@ function committedText(
   context: LiveContext,
 ): string {
   const { name, index } = entry;
-  const followers = holdersOf(entry, context).filter((id) => id !== leader);
-  const appliers = followers.filter(
-    (id) => (context.stateByNode.get(id)?.detail?.lastApplied ?? 0) >= index,
+  const followers = nodesStoringEntry(entry, context).filter((id) => id !== leader);
+  const followersThatApplied = followers.filter(
+    (id) => (context.latestEventByNode.get(id)?.detail?.lastApplied ?? 0) >= index,
   );
   const storeClause =
     followers.length === 0 ? "" : `; ${subjectAndVerb(followers, "stores", "store")} it`;
   const commitClause = `so ${leader} commits it${isApplied ? ", applies it" : ""} and can answer the client`;
-  if (isApplied && appliers.length > 0) {
-    return `A majority has ${name}, ${commitClause}; ${subjectAndVerb(appliers, "hears of the commit and applies", "hear of the commit and apply")} it.`;
+  if (isApplied && followersThatApplied.length > 0) {
+    return `A majority has ${name}, ${commitClause}; ${subjectAndVerb(followersThatApplied, "hears of the commit and applies", "hear of the commit and apply")} it.`;
   }
   return firstThatFits(
     `${leader} appends ${name} to its log${storeClause}; a majority has it, ${commitClause}.`,
@@ -214,7 +217,7 @@ function narrateLostWrite(commit: LiveEvent, context: LiveContext): Narration[] 
   );
   if (noopEntry === undefined) return [];
   const firstKnownIndex = commit.detail?.log[0]?.index ?? Infinity;
-  return [...context.stateByNode.values()].flatMap((state) => {
+  return [...context.latestEventByNode.values()].flatMap((state) => {
     const lostEntry = userVisibleEntries(
       entriesBetween(state, state.after.commitIndex),
       context,
@@ -227,7 +230,7 @@ function narrateLostWrite(commit: LiveEvent, context: LiveContext): Narration[] 
     );
     if (lostEntry === undefined) return [];
     const holders = nodeIdsOf(
-      [...context.stateByNode.values()].filter((nodeState) => hasEntry(nodeState, lostEntry)),
+      [...context.latestEventByNode.values()].filter((nodeState) => hasEntry(nodeState, lostEntry)),
     );
     const text = `${nodeId} commits entry ${noopEntry.index} of term ${after.term}, and its log lacks ${lostEntry.name} of term ${lostEntry.term}. That entry can never be committed now, so ${formatList(holders)} will drop it.`;
     return [{ text, atMs }];
@@ -239,8 +242,8 @@ function narrateLostWrite(commit: LiveEvent, context: LiveContext): Narration[] 
  * committed.
  */
 export function orphanedWriteText(context: LiveContext): string | null {
-  const { stateByNode, runningNodes } = context;
-  const [oldLeader] = [...stateByNode.values()]
+  const { latestEventByNode, runningNodes } = context;
+  const [oldLeader] = [...latestEventByNode.values()]
     .filter(({ after }) => after.role === "leader")
     .toSorted((one, other) => other.after.term - one.after.term);
   if (oldLeader === undefined || runningNodes.length === 0) return null;

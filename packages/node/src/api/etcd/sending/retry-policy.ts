@@ -86,7 +86,7 @@ export class RetryPolicy {
     if (request.type === "Status" || this.#node.service.isStopping) return false;
     // A request that is served from this member's own store will not succeed soon if the member has
     // stopped applying entries. A request that is forwarded to the leader is still worth retrying.
-    const isLocal = !traitsOf(request.type).usesLeadersStore;
+    const isLocal = !traitsOf(request.type).isServedFromLeaderStore;
     if (isLocal && this.#node.service.progress.isStuck) return false;
     // The session deduplicates retries. Once it has expired, retrying an in-doubt write in a new
     // session could apply the write twice.

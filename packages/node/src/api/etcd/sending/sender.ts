@@ -87,8 +87,8 @@ export class Sender {
         const reply = await this.#authorizeAndSubmit(pending);
         if (reply.type !== "ErrorReply") {
           this.#releaseSlot(pending, true);
-          const { usesLeadersStore } = traitsOf(request.type);
-          if (usesLeadersStore && "revision" in reply) onRevision(reply.revision);
+          const { isServedFromLeaderStore } = traitsOf(request.type);
+          if (isServedFromLeaderStore && "revision" in reply) onRevision(reply.revision);
           return reply as never;
         }
         if (reply.code === "sessionExpired" && pending.sessionSlot !== null) {
@@ -139,7 +139,9 @@ export class Sender {
       request = { ...request, session: slot.session.operation(slot.serial) };
     }
     return new Promise((resolve) => {
-      if (traitsOf(request.type).usesLeadersStore) return channel.handle(request, caller, resolve);
+      if (traitsOf(request.type).isServedFromLeaderStore) {
+        return channel.handle(request, caller, resolve);
+      }
       parts.service.handle(request, this.context, (reply) => {
         if (reply.type === "RangeReply") connection.noteStoreBytesRead(replySizeBytes(reply));
         resolve(reply);

@@ -51,7 +51,7 @@ export class SessionPool {
     const nowMs = this.#clock.nowMs();
     for (const session of this.#sessions) {
       if (session.isNearExpiry(nowMs)) this.forget(session);
-      else if (session.hasFreeSlot) return session.take();
+      else if (session.hasFreeSlot) return session.takeSlot();
     }
     return null;
   }
@@ -148,7 +148,7 @@ class Session {
     return nowMs - this.renewedAtMs > this.#ttlMs / 2;
   }
 
-  take(): Slot {
+  takeSlot(): Slot {
     const serial = this.#nextSerial++;
     this.#isInFlight[serial % LIMITS.sessionWrites.value] = 1;
     return { session: this, serial };

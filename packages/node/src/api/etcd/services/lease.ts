@@ -26,7 +26,7 @@ const LIST_ITEM_OVERHEAD_BYTES = 128;
  * If a reply's list of keys exceeds this size, it is encoded and sent in slices, one per event loop
  * iteration.
  */
-const UNSLICED_MAX_BYTES: number = 4 * 1024 * 1024;
+const SEND_IN_SLICES_ABOVE_BYTES: number = 4 * 1024 * 1024;
 
 type KeepAliveResponse = etcd.Init<etcd.LeaseKeepAliveResponse>;
 
@@ -128,7 +128,7 @@ async function timeToLive(
     if (page.hasMoreKeys === true) continue;
     const ttl = toSeconds(page.ttlMs);
     const responseWithoutKeys = { header, id, ttl, grantedTtl: toSeconds(page.grantedTtlMs) };
-    if (bytes <= UNSLICED_MAX_BYTES) return { ...responseWithoutKeys, keys };
+    if (bytes <= SEND_IN_SLICES_ABOVE_BYTES) return { ...responseWithoutKeys, keys };
     await sendKeysInSlices(call, backend.parts.clock, responseWithoutKeys, keys);
     return {};
   }

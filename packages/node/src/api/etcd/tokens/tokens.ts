@@ -3,7 +3,7 @@ import type { NodeId, OriginId, Principal } from "@quorate/wire";
 import { nameOfMember, parseIdentityUri } from "@quorate/wire";
 import type { NodeTls } from "../../../security/port-security.ts";
 import type { TlsCredentials } from "../../../security/tls-identity.ts";
-import { TrustCheck } from "../../../security/trust-check.ts";
+import { CertificateChainVerifier } from "../../../security/certificate-chain-verifier.ts";
 import type { Claims } from "./token-format.ts";
 import { parseToken, signToken } from "./token-format.ts";
 
@@ -64,7 +64,7 @@ export class Tokens {
    * used.
    */
   readonly #cache = new Map<string, VerifiedToken>();
-  readonly #trustChecks = new WeakMap<TlsCredentials, TrustCheck>();
+  readonly #chainVerifiers = new WeakMap<TlsCredentials, CertificateChainVerifier>();
   /** Caches the latest digest, because each RPC looks up its token several times in a row. */
   #lastDigest = { token: "", digest: "" };
 
@@ -152,8 +152,8 @@ export class Tokens {
       const issuer = leaf === undefined ? null : nodeNameInCertificate(leaf, clusterId);
       if (leaf === undefined || issuer === null) return null;
       if (certificates.some(({ validFrom }) => nowMs < Date.parse(validFrom))) return null;
-      const check = this.#trustCheckFor(verifiedWithCredentials);
-      if (!check.accepts(parsed.certificateChain, nowMs)) return null;
+      const chainVerifier = this.#chainVerifierFor(verifiedWithCredentials);
+      if (!chainVerifier.accepts(parsed.certificateChain, nowMs)) return null;
       const claims = parsed.verifyClaims(leaf.publicKey);
       if (claims === null) return null;
       const credential = { kind: "password", version: claims.passwordVersion } as const;
@@ -161,7 +161,7 @@ export class Tokens {
       const chainExpiresAtMs = Math.min(...certificates.map(({ validTo }) => Date.parse(validTo)));
       const times = {
         chainExpiresAtMs,
-        recheckAtMs: check.nextValidityChangeMs(nowMs),
+        recheckAtMs: chainVerifier.nextValidityChangeMs(nowMs),
         lastUsedAtMs: nowMs,
       };
       return { ...claims, principal, issuer, verifiedWithCredentials, ...times };
@@ -172,10 +172,11 @@ export class Tokens {
     }
   }
 
-  #trustCheckFor(credentials: TlsCredentials): TrustCheck {
-    const check = this.#trustChecks.get(credentials) ?? new TrustCheck(credentials);
-    this.#trustChecks.set(credentials, check);
-    return check;
+  #chainVerifierFor(credentials: TlsCredentials): CertificateChainVerifier {
+    const chainVerifier =
+      this.#chainVerifiers.get(credentials) ?? new CertificateChainVerifier(credentials);
+    this.#chainVerifiers.set(credentials, chainVerifier);
+    return chainVerifier;
   }
 }
 

@@ -30,7 +30,7 @@ import type { Job, JobQueue, JobScheduler } from "./job-scheduler.ts";
 export interface SharedConnectionResources {
   readonly budget: MemoryBudget;
   readonly clock: Clock;
-  readonly scheduler: ReplyScheduler;
+  readonly replyScheduler: ReplyScheduler;
   /**
    * These limit the time that each event loop iteration spends on requests. In this file, `users`
    * are authenticated clients and `strangers` are unauthenticated clients. Each group has its own
@@ -39,7 +39,7 @@ export interface SharedConnectionResources {
   readonly jobSchedulers: { readonly users: JobScheduler; readonly strangers: JobScheduler };
   readonly loginDeadlines: LoginDeadlines;
   /** Periodic checks for clients that send far more bytes than their calls need. */
-  readonly overheadPolls: { readonly users: OverheadPoller; readonly strangers: OverheadPoller };
+  readonly overheadPollers: { readonly users: OverheadPoller; readonly strangers: OverheadPoller };
 }
 
 /** The unsent reply of a unary call, or the unsent responses of a stream. */
@@ -65,7 +65,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
   readonly identity: Identity | null;
   readonly socket: ClientSocket;
   /**
-   * Counts the bytes that the client sends beyond what its calls need. `overheadPolls` checks this
+   * Counts the bytes that the client sends beyond what its calls need. `overheadPollers` checks this
    * count periodically.
    */
   readonly overheadMeter: OverheadMeter;
@@ -194,19 +194,19 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
    */
   updateOwner(): void {
     if (this.isClosed) return;
-    const { loginDeadlines, overheadPolls } = this.#shared;
+    const { loginDeadlines, overheadPollers } = this.#shared;
     const accounts = this.#accounts;
     const user = accounts.updateOwners();
-    const shortfall = user === null || this.refusal !== null ? null : accounts.chargeTo(user);
+    const budgetError = user === null || this.refusal !== null ? null : accounts.chargeTo(user);
     // If the user's memory budget is exhausted, the client is treated as unauthenticated, and its
     // calls fail with that reason.
-    if (shortfall !== null) {
-      this.refusal = new EtcdError(Code.unavailable, `quorate: ${shortfall.message}`);
+    if (budgetError !== null) {
+      this.refusal = new EtcdError(Code.unavailable, `quorate: ${budgetError.message}`);
     }
     const isAuthenticated = user !== null && this.refusal === null;
     this.socket.isAuthenticated = isAuthenticated;
-    overheadPolls[isAuthenticated ? "strangers" : "users"].remove(this);
-    overheadPolls[isAuthenticated ? "users" : "strangers"].add(this);
+    overheadPollers[isAuthenticated ? "strangers" : "users"].remove(this);
+    overheadPollers[isAuthenticated ? "users" : "strangers"].add(this);
     if (isAuthenticated) {
       this.socket.isAdmitted = true;
       loginDeadlines.remove(this);
@@ -260,7 +260,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
     return false;
   }
 
-  add(call: ConnectionCall): void {
+  addCall(call: ConnectionCall): void {
     this.calls.add(call);
     if (call.mayRunIndefinitely) this.#adjustOpenEndedCallCount(1);
   }
@@ -286,13 +286,13 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
       read();
     } else {
       this.#queuedStoreReads.add(read);
-      this.#shared.scheduler.add(this);
+      this.#shared.replyScheduler.add(this);
     }
   }
 
   noteStoreBytesRead(bytes: number): void {
     this.#storeBytesRead += bytes;
-    this.#shared.scheduler.charge(bytes);
+    this.#shared.replyScheduler.charge(bytes);
   }
 
   /**
@@ -305,7 +305,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
     this.#queuedStoreReads.delete(read);
     const readBytesBefore = this.#storeBytesRead;
     read();
-    if (this.#queuedStoreReads.size > 0) this.#shared.scheduler.add(this);
+    if (this.#queuedStoreReads.size > 0) this.#shared.replyScheduler.add(this);
     return this.#storeBytesRead - readBytesBefore;
   }
 
@@ -314,7 +314,7 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
     this.#unsentBytes[kind] += bytes;
     if (this.isClosed || bytes > 0) return;
     if (kind === "stream") this.#resumeBlockedStreams();
-    else if (this.#queuedStoreReads.size > 0) this.#shared.scheduler.add(this);
+    else if (this.#queuedStoreReads.size > 0) this.#shared.replyScheduler.add(this);
   }
 
   evict(): void {
@@ -330,14 +330,14 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
     this.#accounts.close();
     this.#jobs.clear();
     this.#shared.loginDeadlines.remove(this);
-    for (const poll of Object.values(this.#shared.overheadPolls)) poll.remove(this);
+    for (const poll of Object.values(this.#shared.overheadPollers)) poll.remove(this);
     // Deferred, because an RPC handler may be in the middle of sending a response.
     queueMicrotask(() => {
       for (const call of this.calls) call.cancel();
       for (const listener of listeners) listener();
       // The node counts each queued read as a pending request until the read has run. So queued
       // reads must run even though the connection is closed.
-      if (this.#queuedStoreReads.size > 0) this.#shared.scheduler.add(this);
+      if (this.#queuedStoreReads.size > 0) this.#shared.replyScheduler.add(this);
     });
   }
 
@@ -406,6 +406,6 @@ export class ApiConnection implements ClientConnection, ReplySource, Unauthentic
    * from the memory budget.
    */
   #hasSendBudget(): boolean {
-    return this.#shared.scheduler.hasBudget;
+    return this.#shared.replyScheduler.hasBudget;
   }
 }

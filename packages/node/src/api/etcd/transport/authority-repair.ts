@@ -48,7 +48,7 @@ export function repairAuthority(
     socket.off("data", onData).pause();
     const initialBytes = buffered.buffer.subarray(buffered.start, buffered.end);
     buffered.skip(buffered.length);
-    if (filter.repairMode !== "once" || filter.dropsNextSettingsAck) {
+    if (filter.replacementMode !== "once" || filter.dropsNextSettingsAck) {
       return onReady(createRelay(socket, filter, initialBytes));
     }
     socket.unshift(Buffer.concat([initialBytes, filter.unforwardedBytes()]));
@@ -57,9 +57,9 @@ export function repairAuthority(
 
   const onData = (chunk: Buffer): void => {
     buffered.push(filter.process(chunk));
-    if (filter.repairMode === "always" || buffered.length > BUFFERED_MAX_BYTES) {
+    if (filter.replacementMode === "always" || buffered.length > BUFFERED_MAX_BYTES) {
       handOver();
-    } else if (filter.repairMode === "once") {
+    } else if (filter.replacementMode === "once") {
       if (filter.dropsNextSettingsAck) ackTimer ??= systemStack.after(ackWaitMs, handOver);
       else handOver();
     } else if (filter.hasSettings && !hasSentSettings) {

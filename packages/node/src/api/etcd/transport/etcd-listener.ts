@@ -162,7 +162,7 @@ export class EtcdListener implements Listener {
 
   #countTowardsConnectionLimit(client: ClientSocket): void {
     const portClient = {
-      ownerKind: () => client.owner(),
+      currentOwner: () => client.owner(),
       disconnect: () => {
         const message = "the port is full, and this user holds the most connections";
         this.#reportRejection(new ConnectionError("overflow", client.remoteAddress, { message }));

@@ -90,13 +90,13 @@ export class EtcdPort {
     this.#sharedResources = {
       budget,
       clock,
-      scheduler: new ReplyScheduler(clock),
+      replyScheduler: new ReplyScheduler(clock),
       jobSchedulers: {
         users: new JobScheduler(clock, TIME_SLICE_MS.users),
         strangers: new JobScheduler(clock, TIME_SLICE_MS.strangers),
       },
       loginDeadlines: new LoginDeadlines(clock),
-      overheadPolls: {
+      overheadPollers: {
         users: new OverheadPoller(clock, OVERHEAD_LIMITS.users),
         strangers: new OverheadPoller(clock, OVERHEAD_LIMITS.strangers),
       },

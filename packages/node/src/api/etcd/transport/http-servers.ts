@@ -158,7 +158,7 @@ export class HttpServers {
         this.#handlers.onHttpRequest(http2Exchange(stream, headers), connection);
       }
       if (connection.calls.size === callCountBefore) {
-        chargeRequestWithoutCall({ headers, input: stream, output: stream }, connection);
+        chargeMemoryForNonApiRequest({ headers, input: stream, output: stream }, connection);
       }
     });
     connection.drain = () => session.close();
@@ -182,9 +182,9 @@ export class HttpServers {
       client.pendingRequestCount += 1;
       if (client.pendingRequestCount > PIPELINED_REQUESTS_MAX) return connection.disconnect();
       connection.noteCall();
-      const noteArrival = (): void => void (connection.lastRequestAtMs = this.#clock.nowMs());
-      noteArrival();
-      request.once("end", noteArrival);
+      const recordRequestTime = (): void => void (connection.lastRequestAtMs = this.#clock.nowMs());
+      recordRequestTime();
+      request.once("end", recordRequestTime);
       // Start reading now. Otherwise Node.js would discard the body of a refused request without
       // letting us count its bytes.
       request.on("error", ignore).read(0);
@@ -202,7 +202,9 @@ export class HttpServers {
       const exchange = { method, target, headers, input: request, output: response, respond };
       const callCountBefore = connection.calls.size;
       this.#handlers.onHttpRequest(exchange, connection);
-      if (connection.calls.size === callCountBefore) chargeRequestWithoutCall(exchange, connection);
+      if (connection.calls.size === callCountBefore) {
+        chargeMemoryForNonApiRequest(exchange, connection);
+      }
     });
   }
 }
@@ -218,7 +220,7 @@ interface Http1Client {
  * page, or are refused. This counts such a request against the memory budget until its response
  * closes, and discards its body.
  */
-function chargeRequestWithoutCall(
+function chargeMemoryForNonApiRequest(
   { headers, input, output }: Pick<Exchange, "headers" | "input" | "output">,
   connection: ApiConnection,
 ): void {

@@ -74,7 +74,7 @@ interface PolledConnection {
   disconnect(): void;
 }
 
-type PollLimits = Readonly<Record<"maxBytes" | "sharedMaxBytes" | "pollMs", number>>;
+type OverheadPollerLimits = Readonly<Record<"maxBytes" | "sharedMaxBytes" | "pollMs", number>>;
 
 /**
  * Polls connections with one timer, and disconnects those with too much overhead. There are two
@@ -85,11 +85,11 @@ type PollLimits = Readonly<Record<"maxBytes" | "sharedMaxBytes" | "pollMs", numb
  */
 export class OverheadPoller {
   readonly #clock: Clock;
-  readonly #limits: PollLimits;
+  readonly #limits: OverheadPollerLimits;
   readonly #connections = new Set<PolledConnection>();
   #timer: Timer | null = null;
 
-  constructor(clock: Clock, limits: PollLimits) {
+  constructor(clock: Clock, limits: OverheadPollerLimits) {
     this.#clock = clock;
     this.#limits = limits;
   }

@@ -141,7 +141,7 @@ export class SessionLimits {
    * Call when a request cannot be processed yet, so its incoming bytes are being buffered. Narrows
    * the windows if `account` is low on memory.
    */
-  noteBuffered(account: Account): void {
+  noteBufferedInput(account: Account): void {
     if (this.#wideWindows !== null && isLowOnMemory(account)) this.narrowWindows();
   }
 

@@ -18,7 +18,7 @@ export function estimateEncodedBytes(dataBytes: number): number {
 /** Why a stream gave up waiting for memory. */
 export interface MemoryWaitFailure {
   /** The budget's reason for refusing the last reservation. */
-  readonly shortfall: MemoryRefusal;
+  readonly refusal: MemoryRefusal;
   /**
    * True if waiting cannot help, because too much of the budget is held by long-lived connections
    * and watches.
@@ -34,16 +34,16 @@ export interface MemoryWaitFailure {
 export class EventMemory {
   readonly #account: Account;
   readonly #clock: Clock;
-  readonly #wake: () => void;
+  readonly #wakeStream: () => void;
   readonly #heldMemory = new MemoryCharge();
   #pendingReservation: Reservation | null = null;
-  #lastShortfall: MemoryRefusal | null = null;
+  #lastRefusal: MemoryRefusal | null = null;
   #waitingSinceMs: number | null = null;
 
-  constructor(account: Account, clock: Clock, wake: () => void) {
+  constructor(account: Account, clock: Clock, wakeStream: () => void) {
     this.#account = account;
     this.#clock = clock;
-    this.#wake = wake;
+    this.#wakeStream = wakeStream;
   }
 
   /** The most memory that the budget can ever grant for one response. */
@@ -61,7 +61,7 @@ export class EventMemory {
   hold(bytes: number): void {
     this.#pendingReservation?.release();
     this.#pendingReservation = null;
-    this.#lastShortfall = null;
+    this.#lastRefusal = null;
     this.#waitingSinceMs = null;
     this.#heldMemory.set(this.#account, "replies", bytes);
     // The budget treats a client as stalled if it holds memory and makes no progress. Here the
@@ -76,27 +76,27 @@ export class EventMemory {
    */
   wait(bytes: number): MemoryWaitFailure | null {
     const account = this.#account;
-    const shortfall = this.#lastShortfall;
+    const refusal = this.#lastRefusal;
     this.#heldMemory.release();
     if (this.#pendingReservation !== null || account.isClosed) return null;
     const nowMs = this.#clock.nowMs();
     this.#waitingSinceMs ??= nowMs;
-    this.#lastShortfall = null;
-    if (shortfall !== null) {
+    this.#lastRefusal = null;
+    if (refusal !== null) {
       const isPermanent = bytes > account.attainableBytes;
       if (isPermanent || nowMs - this.#waitingSinceMs >= WAIT_MAX_MS) {
-        return { shortfall, isPermanent };
+        return { refusal, isPermanent };
       }
     }
-    this.#pendingReservation = account.reserve("replies", bytes, (newShortfall) => {
-      if (newShortfall === null) this.hold(bytes);
+    this.#pendingReservation = account.reserve("replies", bytes, (newRefusal) => {
+      if (newRefusal === null) this.hold(bytes);
       this.#pendingReservation = null;
-      this.#lastShortfall = newShortfall;
-      this.#wake();
+      this.#lastRefusal = newRefusal;
+      this.#wakeStream();
     });
     if (this.#pendingReservation.isGranted) {
       this.hold(bytes);
-      this.#wake();
+      this.#wakeStream();
     }
     return null;
   }

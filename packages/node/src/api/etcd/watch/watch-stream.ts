@@ -137,7 +137,7 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     this.#memory.hold(0);
     this.#progressTimer?.cancel();
     this.#idleProgressTimer.cancel();
-    this.#options.service.access.removeListener(this.#recheckPermissions);
+    this.#options.service.access.removeRevocationListener(this.#recheckPermissions);
     this.#options.scheduler.remove(this);
   }
 
@@ -293,10 +293,10 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     const failure = this.#memory.wait(watch.neededBytes);
     if (failure === null) return false;
     if (failure.isPermanent && watch.hasLargeRevision) {
-      const message = `a large revision does not fit beside the open connections and watches, so watch with fragment, or without prev_kv: ${failure.shortfall.message}`;
+      const message = `a large revision does not fit beside the open connections and watches, so watch with fragment, or without prev_kv: ${failure.refusal.message}`;
       this.#fail(watch, { code: "tooLarge", message });
     } else {
-      this.#endUnavailable(failure.shortfall);
+      this.#endUnavailable(failure.refusal);
     }
     return true;
   }

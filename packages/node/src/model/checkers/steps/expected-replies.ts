@@ -75,7 +75,7 @@ export class ExpectedReplies {
    * Expected replies for entries that are not in any write batch yet, and that another leader may
    * still overwrite.
    */
-  readonly #unbatched = new Set<ExpectedReply>();
+  readonly #repliesAwaitingBatch = new Set<ExpectedReply>();
   /** Expected replies that a later message supersedes. */
   readonly #superseded = new Set<ExpectedReply>();
   /** The log up to this index is durable, or is being written. */
@@ -90,7 +90,7 @@ export class ExpectedReplies {
     this.#expected.push(reply);
     const isBatched =
       reply.type !== "AppendEntriesReply" || reply.matchIndex <= this.#lastBatchedIndex;
-    if (!isBatched) this.#unbatched.add(reply);
+    if (!isBatched) this.#repliesAwaitingBatch.add(reply);
   }
 
   /**
@@ -101,7 +101,7 @@ export class ExpectedReplies {
   logTruncated(index: LogIndex): void {
     this.#expected = this.#expected.filter((reply) => {
       const isTruncated = reply.type === "AppendEntriesReply" && reply.matchIndex >= index;
-      return !isTruncated || !this.#unbatched.has(reply);
+      return !isTruncated || !this.#repliesAwaitingBatch.has(reply);
     });
     this.#lastBatchedIndex = Math.min(this.#lastBatchedIndex, index - 1);
   }
@@ -130,7 +130,7 @@ export class ExpectedReplies {
       () => `${this.#node} never sent the reply ${JSON.stringify(missingReply)}`,
     );
     this.#expected = [];
-    this.#unbatched.clear();
+    this.#repliesAwaitingBatch.clear();
     this.#superseded.clear();
   }
 
@@ -188,7 +188,7 @@ function matches(reply: ExpectedReply, message: RaftMessage): boolean {
     case "AppendEntriesReply":
       return message.type === reply.type && matchesAppendReply(reply, message);
     case "InstallSnapshotReply":
-      return message.type === reply.type && matchesChunkReply(reply, message);
+      return message.type === reply.type && matchesInstallSnapshotReply(reply, message);
   }
 }
 
@@ -206,7 +206,7 @@ function matchesAppendReply(
   );
 }
 
-function matchesChunkReply(
+function matchesInstallSnapshotReply(
   reply: Extract<ExpectedReply, { type: "InstallSnapshotReply" }>,
   message: InstallSnapshotReply,
 ): boolean {

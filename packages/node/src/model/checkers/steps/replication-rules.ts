@@ -17,7 +17,7 @@ import { entrySizeBytes, UNAPPLIED_MAX_BYTES } from "../../../raft/index.ts";
  * Whether this server must accept `from` as its leader, on receiving a message with this `term`
  * (Raft §5.2). `before` is the server's state before it handles the message.
  */
-export function followsSender(
+export function acceptsSenderAsLeader(
   { before }: PendingStep,
   from: NodeId,
   { term }: { readonly term: Term },
@@ -41,20 +41,20 @@ export function expectedAppendEntriesReply(
   const { before, referencedTerm, unappliedBytes = 0 } = step;
   const { prevLogIndex, round, entries } = request;
   const baseReply = { type: "AppendEntriesReply", to: from, prevLogIndex, round } as const;
-  const refusal = { ...baseReply, success: false, matchIndex: 0, isRequired: true };
+  const rejection = { ...baseReply, success: false, matchIndex: 0, isRequired: true };
   if (request.term < before.currentTerm) {
     // The request is from an earlier term, but the reply carries the current term. The sender may
     // have become the leader of the current term meanwhile, and could think that one of its new
     // requests was rejected. To prevent that, the reply omits the conflict hint (the index from
     // which the leader should retry).
-    return { ...refusal, term: before.currentTerm, conflictTerm: null, conflictIndexMax: 0 };
+    return { ...rejection, term: before.currentTerm, conflictTerm: null, conflictIndexMax: 0 };
   }
-  if (!followsSender(step, from, request)) return null;
+  if (!acceptsSenderAsLeader(step, from, request)) return null;
   const { term } = request;
   if (!prevEntryMatches(step, request)) {
     const conflictTerm = prevLogIndex > before.lastLogIndex ? null : referencedTerm;
     const conflictIndexMax = highestValidHint(step, prevLogIndex, termAt);
-    return { ...refusal, term, conflictTerm, conflictIndexMax };
+    return { ...rejection, term, conflictTerm, conflictIndexMax };
   }
   // A heartbeat reply covers only what is already durable, so it need not wait for the disk.
   const matchIndex =
@@ -102,7 +102,7 @@ export function truncationIndex(
  * A message from the leader resets the election timer (Raft §5.2) and advances the commit index.
  */
 export function checkAppendEntriesStep(step: Step, from: NodeId, request: AppendEntries): void {
-  if (!followsSender(step, from, request)) return;
+  if (!acceptsSenderAsLeader(step, from, request)) return;
   checkLeaderContact(step, from);
   const { node, before, after } = step;
   const lastNewIndex = request.prevLogIndex + request.entries.length;

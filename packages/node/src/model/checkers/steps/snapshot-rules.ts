@@ -1,7 +1,7 @@
 import type { InstallSnapshot, LogIndex, NodeId } from "@quorate/wire";
 import type { Output } from "../../../raft/index.ts";
 import type { ExpectedReply } from "./expected-replies.ts";
-import { followsSender } from "./replication-rules.ts";
+import { acceptsSenderAsLeader } from "./replication-rules.ts";
 import type { Step, PendingStep } from "./step.ts";
 import { requireRule } from "./step.ts";
 
@@ -33,7 +33,7 @@ export function expectedChunkReply(
     const rejection = { lastIncludedIndex: 0, nextOffset: 0, installed: false };
     return { ...baseReply(from, message), ...rejection, term: currentTerm };
   }
-  if (!followsSender(step, from, message) || !logCoversSnapshot(step, message)) return null;
+  if (!acceptsSenderAsLeader(step, from, message) || !logCoversSnapshot(step, message)) return null;
   return { ...baseReply(from, message), nextOffset: message.totalBytes, installed: true };
 }
 

@@ -21,7 +21,7 @@ import {
   checkReplyStep,
   truncationIndex,
   expectedAppendEntriesReply,
-  followsSender,
+  acceptsSenderAsLeader,
 } from "./replication-rules.ts";
 import { RetirementRules } from "./retirement-rules.ts";
 import {
@@ -82,7 +82,7 @@ export class StepMonitor {
   /** The expected reply to the current step. */
   #currentExpectedReply: ExpectedReply | null = null;
   /** Ticks as a non-leader since the server started or last heard from a leader. */
-  #leaderSilenceTicks = 0;
+  #ticksSinceLeaderContact = 0;
   /** `withdraw()` was called, so this server must no longer campaign. */
   #isWithdrawn = false;
 
@@ -105,8 +105,8 @@ export class StepMonitor {
    * since the leader's lease relies on it. Otherwise a server may vote as soon as it no longer
    * knows of a leader (Raft dissertation §4.2.3, §6.4.1).
    */
-  get withholdsVote(): boolean {
-    return this.#leaderSilenceTicks < this.#config.electionTicks;
+  get mustRefuseToVote(): boolean {
+    return this.#ticksSinceLeaderContact < this.#config.electionTicks;
   }
 
   /** Stores the core's current view, and uses it to check the pending step, if there is one. */
@@ -143,7 +143,7 @@ export class StepMonitor {
     return {
       tick: () => {
         const { before } = this.#beginStep(TICK);
-        if (before.role !== "leader") this.#leaderSilenceTicks += 1;
+        if (before.role !== "leader") this.#ticksSinceLeaderContact += 1;
         tick();
       },
       receive: (from, message) => {
@@ -164,8 +164,8 @@ export class StepMonitor {
       peerDelayed: (peer) => {
         const { before } = this.#beginStep(OTHER_INPUT);
         const isFromLeader = before.role !== "leader" && before.leaderId === peer;
-        const isLastTick = this.#leaderSilenceTicks === this.#config.electionTicks - 1;
-        if (isFromLeader && isLastTick) this.#leaderSilenceTicks -= 1;
+        const timesOutAtNextTick = this.#ticksSinceLeaderContact === this.#config.electionTicks - 1;
+        if (isFromLeader && timesOutAtNextTick) this.#ticksSinceLeaderContact -= 1;
         peerDelayed(peer);
       },
       persisted: (sequence) => {
@@ -213,7 +213,7 @@ export class StepMonitor {
         const { node, config } = this.#beginStep(OTHER_INPUT);
         const result = expireTimer();
         requireRule(
-          result !== "expired" || !config.leaseReads || !this.withholdsVote,
+          result !== "expired" || !config.leaseReads || !this.mustRefuseToVote,
           () => `${node} campaigns while a lease may rely on it`,
         );
         return result;
@@ -292,8 +292,8 @@ export class StepMonitor {
     }
     this.#expect(this.#currentExpectedReply);
     const isFromLeader = message.type === "AppendEntries" || message.type === "InstallSnapshot";
-    if (!isFromLeader || !followsSender(pending, from, message)) return;
-    this.#leaderSilenceTicks = 0;
+    if (!isFromLeader || !acceptsSenderAsLeader(pending, from, message)) return;
+    this.#ticksSinceLeaderContact = 0;
     if (message.type === "InstallSnapshot" && !logCoversSnapshot(pending, message)) {
       this.#expectedChunks.expect(message);
     }
@@ -317,9 +317,9 @@ export class StepMonitor {
   #predictReply(pending: PendingStep, from: NodeId, message: RaftMessage): ExpectedReply | null {
     switch (message.type) {
       case "RequestVote":
-        return expectedVote(pending, from, message, this.#leaderSilenceTicks);
+        return expectedVote(pending, from, message, this.#ticksSinceLeaderContact);
       case "PreVote":
-        return expectedPreVote(pending, from, message, this.#leaderSilenceTicks);
+        return expectedPreVote(pending, from, message, this.#ticksSinceLeaderContact);
       case "AppendEntries":
         return expectedAppendEntriesReply(
           { ...pending, unappliedBytes: this.#core.bytesAfter(pending.before.lastApplied + 1) },
@@ -386,7 +386,7 @@ export class StepMonitor {
   }
 
   #checkChunk(step: Step, from: NodeId, message: InstallSnapshot): void {
-    if (followsSender(step, from, message)) checkLeaderContact(step, from);
+    if (acceptsSenderAsLeader(step, from, message)) checkLeaderContact(step, from);
   }
 }
 

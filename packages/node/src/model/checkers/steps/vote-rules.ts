@@ -23,9 +23,9 @@ export function expectedVote(
   const isLaterTerm = request.term > currentTerm;
   const withholdsVote =
     !request.leadershipTransfer && hasRecentLeader(before, config, leaderSilenceTicks);
-  const allowsDisruption =
+  const mayDisruptLeader =
     config.plainElections === true && !config.leaseReads && isVoter(before.configuration, from);
-  if (isLaterTerm && withholdsVote && !allowsDisruption) return null;
+  if (isLaterTerm && withholdsVote && !mayDisruptLeader) return null;
   // With lease reads, a voter withholds its vote even if it has already learned the new term from
   // another message (§6.4.1).
   const isBoundByLease = config.leaseReads && withholdsVote;
@@ -127,11 +127,14 @@ export function checkPreVoteReplyStep({ node, before, after }: Step, reply: PreV
  * (Raft §5.2, §6). The leader is assumed to have voted for itself. The checker sees votes only in
  * messages, and a cluster's sole voter elects itself without sending any.
  */
-export function checkElected({ node, before, after }: Step, world: ClusterKnowledge): void {
+export function checkElected({ node, before, after }: Step, cluster: ClusterKnowledge): void {
   if (before.role === "leader" || after.role !== "leader") return;
   const { currentTerm } = after;
   requireRule(
-    hasQuorum(before.configuration, (id) => id === node || world.voteOf(currentTerm, id) === node),
+    hasQuorum(
+      before.configuration,
+      (id) => id === node || cluster.voteOf(currentTerm, id) === node,
+    ),
     () => `${node} leads in term ${currentTerm}, but no quorum voted for it`,
   );
 }
@@ -144,7 +147,7 @@ export function checkElected({ node, before, after }: Step, world: ClusterKnowle
  */
 export function checkTick(
   { node, before, after }: Step,
-  world: ClusterKnowledge,
+  cluster: ClusterKnowledge,
   uncommittedConfigurations: () => readonly Configuration[],
 ): void {
   if (before.role === "leader") return;
@@ -157,7 +160,7 @@ export function checkTick(
   }
   if (after.isStalled || before.voteFloor !== null) return;
   const knownConfigurations = [
-    world.committedConfigurationAt(before.commitIndex),
+    cluster.committedConfigurationAt(before.commitIndex),
     ...uncommittedConfigurations(),
   ];
   if (!knownConfigurations.some((members) => isVoter(members, node))) return;

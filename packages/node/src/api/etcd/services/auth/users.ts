@@ -17,7 +17,7 @@ import {
  * Reads the users and roles. Root sees all of them. Any other user sees only itself and its own
  * roles.
  */
-const READ_ACCESS_REQUEST = { type: "ReadAccess", requestId: 0 } as const;
+const READ_USERS_AND_ROLES = { type: "ReadAccess", requestId: 0 } as const;
 
 /** Indexed by the permission type's number in etcd's API. */
 const PERMISSION_TYPES: readonly PermissionType[] = ["read", "write", "readwrite"];
@@ -45,7 +45,7 @@ export function userHandlers(backend: Backend): Handlers<UserMethod> {
     },
     UserDelete: async ({ name: user }, call) => {
       const [deletion, ...relatedChanges] = userDeletion(
-        await backend.send(READ_ACCESS_REQUEST, call),
+        await backend.send(READ_USERS_AND_ROLES, call),
         user,
       );
       return await changeAccess(backend, call, deletion, ...relatedChanges);
@@ -55,7 +55,7 @@ export function userHandlers(backend: Backend): Handlers<UserMethod> {
     UserRevokeRole: ({ name: user, role }, call) =>
       changeAccess(backend, call, { kind: "revokeRole", user, role }),
     UserGet: async ({ name }, call) => {
-      const { users } = await backend.send(READ_ACCESS_REQUEST, call);
+      const { users } = await backend.send(READ_USERS_AND_ROLES, call);
       const user = users.find((candidate) => candidate.name === name);
       if (user !== undefined) return { header: backend.header(), roles: user.roles };
       await requireRoot(backend, call);
@@ -63,7 +63,7 @@ export function userHandlers(backend: Backend): Handlers<UserMethod> {
     },
     UserList: async (_request, call) => {
       await requireRoot(backend, call);
-      const { users } = await backend.send(READ_ACCESS_REQUEST, call);
+      const { users } = await backend.send(READ_USERS_AND_ROLES, call);
       return { header: backend.header(), users: users.map(({ name }) => name) };
     },
   };
@@ -96,7 +96,7 @@ export function roleHandlers(backend: Backend): Handlers<RoleMethod> {
       return changeAccess(backend, call, { kind: "revokePermission", role: request.role, range });
     },
     RoleGet: async ({ role: name }, call) => {
-      const { users, roles } = await backend.send(READ_ACCESS_REQUEST, call);
+      const { users, roles } = await backend.send(READ_USERS_AND_ROLES, call);
       const role = roles.find((candidate) => candidate.name === name);
       if (role === undefined && !users.some((user) => user.roles.includes(name))) {
         await requireRoot(backend, call);
@@ -111,7 +111,7 @@ export function roleHandlers(backend: Backend): Handlers<RoleMethod> {
     },
     RoleList: async (_request, call) => {
       await requireRoot(backend, call);
-      const { users, roles } = await backend.send(READ_ACCESS_REQUEST, call);
+      const { users, roles } = await backend.send(READ_USERS_AND_ROLES, call);
       // A built-in role is listed only if it is granted to some user.
       const names = new Set([
         ...roles.map(({ name }) => name),

@@ -130,7 +130,7 @@ function createSender(
   const memory = new EventMemory(call.account, backend.parts.clock, scheduleSend);
   const requestMemoryOrEndStream = (bytes: number): boolean => {
     if (memory.canHold(bytes)) return true;
-    const shortfall = memory.wait(bytes)?.shortfall;
+    const shortfall = memory.wait(bytes)?.refusal;
     if (shortfall === undefined) return false;
     responses.end(new EtcdError(Code.unavailable, `quorate: ${shortfall.message}`));
     return false;

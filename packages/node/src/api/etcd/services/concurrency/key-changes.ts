@@ -24,7 +24,7 @@ export interface KeyChangesOptions {
 export class KeyChanges {
   readonly #options: KeyChangesOptions;
   readonly #watches: RevocableWatch[] = [];
-  readonly #stopListening: () => void;
+  readonly #removeCallEndListener: () => void;
   #refusal: Refusal | null = null;
   #wasNotified = false;
   #wake: () => void = () => undefined;
@@ -48,7 +48,7 @@ export class KeyChanges {
       else this.#watches.push(watch);
     }
     parts.service.access.addRevocationListener(this.#recheckPermissions);
-    this.#stopListening = call.onEnd(this.#notify);
+    this.#removeCallEndListener = call.onEnd(this.#notify);
   }
 
   /**
@@ -80,8 +80,8 @@ export class KeyChanges {
 
   close(): void {
     for (const watch of this.#watches) watch.close();
-    this.#options.parts.service.access.removeListener(this.#recheckPermissions);
-    this.#stopListening();
+    this.#options.parts.service.access.removeRevocationListener(this.#recheckPermissions);
+    this.#removeCallEndListener();
   }
 
   #pullEvents(): WatchEvent[] {

@@ -74,7 +74,7 @@ export class LockQueue {
     const ticket = await this.#join(leaseId, value);
     // On failure, do not delete a key that existed before this call: it may be a lock that the
     // client holds.
-    let deletesKeyOnFailure = ticket.isNew;
+    let shouldDeleteKeyOnFailure = ticket.isNew;
     try {
       // The callback runs if an older key is ahead of ours. Our key then does not hold the lock, so
       // it is safe to delete on failure even if it existed before. But if the gRPC call has already
@@ -82,12 +82,12 @@ export class LockQueue {
       // retry uses the same key.
       const revision = await this.#awaitTurn(
         ticket,
-        () => void (deletesKeyOnFailure ||= !call.isEnded),
+        () => void (shouldDeleteKeyOnFailure ||= !call.isEnded),
       );
       if (call.isEnded) throw canceled();
       return { ...ticket, revision };
     } catch (error) {
-      if (deletesKeyOnFailure) await this.#withdraw(ticket);
+      if (shouldDeleteKeyOnFailure) await this.#withdraw(ticket);
       throw error;
     }
   }

@@ -19,7 +19,7 @@ export interface ReplyFormat {
    */
   sizeOf(records: ViewRecords): (recordHandle: number, keysOnly: boolean) => number;
   /** Writes the part of a record that comes before the bytes of its value. */
-  writeHead(output: Buffer, at: number, record: RecordHead): number;
+  writeHead(output: Buffer, at: number, record: RecordMetadata): number;
   /**
    * Writes a piece of a value. The JSON format encodes each piece as base64. So the length of every
    * piece but the last must be a multiple of three bytes, and `output` needs room for 4/3 of that
@@ -27,14 +27,14 @@ export interface ReplyFormat {
    */
   writeValue(output: Buffer, at: number, piece: Uint8Array): number;
   /** Writes the part of a record that comes after its value, including the lease id. */
-  writeTail(output: Buffer, at: number, record: RecordHead): number;
+  writeTail(output: Buffer, at: number, record: RecordMetadata): number;
 }
 
 /**
  * Everything about a record except its value. `valueBytes` is the value's length, and `isFirst` is
  * true for the first record of the reply.
  */
-export interface RecordHead {
+export interface RecordMetadata {
   readonly key: Uint8Array;
   readonly valueBytes: number;
   readonly fields: VersionFields;

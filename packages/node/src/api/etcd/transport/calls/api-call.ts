@@ -89,7 +89,7 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
   #largeRequestPermit: HeldRequest["permit"] = null;
   #endListeners: Set<() => void> | null = null;
   #onDrain: (() => void) | null = null;
-  #onSliceSent: (() => void) | null = null;
+  #onReplyPartSent: (() => void) | null = null;
   #unsentBytes = 0;
   #isAdmitted = false;
   #isPaused = false;
@@ -175,7 +175,7 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
   }
 
   start(): void {
-    this.connection.add(this);
+    this.connection.addCall(this);
     this.#transport.output.on("close", () => this.cancel());
     const refusal = this.#context.openCalls.add(this);
     if (refusal !== null) this.end(refusal);
@@ -194,12 +194,12 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     // keep-alive streams could exhaust that reserve. Such streams are charged to the `connections`
     // category, and may not use the reserve once that category exceeds a quarter of the account's
     // limit.
-    const isOverShare =
+    const exceedsKeepAliveShare =
       use === "connections" && account.usage[use] > account.maxReservationBytes / 4;
-    const isEssential = mayUseReserve !== "no" && !isOverShare;
+    const isEssential = mayUseReserve !== "no" && !exceedsKeepAliveShare;
     const shortfall = this.#memory.trySet(account, use, this.#overheadBytes(), isEssential);
     if (shortfall !== null) this.end(new ShortfallError(shortfall));
-    else if (this.isBidirectional) void this.#openStreams();
+    else if (this.isBidirectional) void this.#serveBidirectional();
     else this.#reader.setPaused(false);
   }
 
@@ -237,8 +237,8 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
 
   sendReplyPart(bytes: Buffer, isLast: boolean, onSent: () => void): void {
     if (this.isEnded) return onSent();
-    this.#onSliceSent = onSent;
-    this.#transport.write(bytes, () => this.#notifySliceSent());
+    this.#onReplyPartSent = onSent;
+    this.#transport.write(bytes, () => this.#notifyReplyPartSent());
     if (isLast) this.end();
   }
 
@@ -261,7 +261,7 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     if (!this.connection.removeCall(this)) return;
     if (!this.isEnded) this.#onEnded(CANCELED);
     this.#adjustUnsentBytes(-this.#unsentBytes);
-    this.#notifySliceSent();
+    this.#notifyReplyPartSent();
     this.#memory.release();
   }
 
@@ -315,7 +315,7 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     heldRequest.close();
   }
 
-  async #openStreams(): Promise<void> {
+  async #serveBidirectional(): Promise<void> {
     try {
       this.#requestStream = (await this.#route.handler(this, this)) as RequestStream<unknown>;
       if (this.isEnded) return;
@@ -334,9 +334,9 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     this.#onEnded(undefined);
   }
 
-  #notifySliceSent(): void {
-    const onSent = this.#onSliceSent;
-    this.#onSliceSent = null;
+  #notifyReplyPartSent(): void {
+    const onSent = this.#onReplyPartSent;
+    this.#onReplyPartSent = null;
     onSent?.();
   }
 

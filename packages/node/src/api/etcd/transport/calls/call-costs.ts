@@ -45,15 +45,15 @@ export interface CallCost {
 }
 
 const ORDINARY_CALL_COST: CallCost = { use: "requests", bytes: CALL_BYTES, mayUseReserve: "no" };
-const ESSENTIAL_CALL_COST: CallCost = { ...ORDINARY_CALL_COST, mayUseReserve: "yes" };
+const RESERVE_ELIGIBLE_CALL_COST: CallCost = { ...ORDINARY_CALL_COST, mayUseReserve: "yes" };
 const WAITING_CALL_COST: CallCost = { use: "waiters", bytes: 16 * 1024, mayUseReserve: "no" };
 
 const COST_BY_METHOD: { readonly [Name in MethodName]?: CallCost } = {
-  DeleteRange: ESSENTIAL_CALL_COST,
-  Compact: ESSENTIAL_CALL_COST,
-  LeaseRevoke: ESSENTIAL_CALL_COST,
-  Unlock: ESSENTIAL_CALL_COST,
-  Resign: ESSENTIAL_CALL_COST,
+  DeleteRange: RESERVE_ELIGIBLE_CALL_COST,
+  Compact: RESERVE_ELIGIBLE_CALL_COST,
+  LeaseRevoke: RESERVE_ELIGIBLE_CALL_COST,
+  Unlock: RESERVE_ELIGIBLE_CALL_COST,
+  Resign: RESERVE_ELIGIBLE_CALL_COST,
   // Kubernetes deletes with transactions.
   Txn: { ...ORDINARY_CALL_COST, mayUseReserve: "maybe" },
   LeaseKeepAlive: { use: "connections", bytes: 6 * 1024, mayUseReserve: "yes" },
@@ -86,7 +86,7 @@ export function costOf(name: MethodName): CallCost {
  * may decode `message`, so call it only for small requests.
  * @throws Error if `message` is malformed.
  */
-export function isEssential(name: MethodName, message: Buffer): boolean {
+export function mayUseReservedMemory(name: MethodName, message: Buffer): boolean {
   if (name === "Watch") return METHODS.Watch.request.decode(message).createRequest === null;
   if (name !== "Txn") return costOf(name).mayUseReserve === "yes";
   const steps = flattenSteps(METHODS.Txn.request.decode(message));

@@ -93,7 +93,7 @@ export class OpenCalls {
   setMemberStuck(isStuck: boolean): void {
     this.#isStuck = isStuck;
     for (const call of this.#calls) {
-      const refusal = this.#stuckRefusal(call);
+      const refusal = this.#errorIfMemberStuck(call);
       if (refusal !== null) call.end(refusal);
     }
   }
@@ -101,7 +101,7 @@ export class OpenCalls {
   /** Starts tracking `call`, and returns null. If the call is refused, returns the error instead. */
   add(call: OpenCall): EtcdError | null {
     if (this.#isDraining) return STOPPED;
-    const refusal = this.#stuckRefusal(call);
+    const refusal = this.#errorIfMemberStuck(call);
     if (refusal !== null) return refusal;
     if (call.requiresLeader && !this.#options.hasLeader()) {
       if (this.#isLeaderlessTooLong || !METHODS_ADMITTED_DURING_ELECTION.has(call.name)) {
@@ -139,7 +139,7 @@ export class OpenCalls {
     for (const call of this.#calls) call.end(STOPPED);
   }
 
-  #stuckRefusal({ name, requiresLeader }: OpenCall): EtcdError | null {
+  #errorIfMemberStuck({ name, requiresLeader }: OpenCall): EtcdError | null {
     if (!this.#isStuck || !METHODS_WAITING_ON_LOCAL_STORE.has(name)) return null;
     return requiresLeader ? NO_LEADER : MEMBER_STUCK_ERROR;
   }

@@ -6,7 +6,7 @@ import type { MemoryUse } from "../../../../budget/shares.ts";
 import type { Clock } from "../../../../ports/clock.ts";
 import { MemoryCharge, ShortfallError } from "../../memory-charge.ts";
 import type { ApiConnection } from "../api-connection.ts";
-import { isEssential, requestMemoryBytes } from "./call-costs.ts";
+import { mayUseReservedMemory, requestMemoryBytes } from "./call-costs.ts";
 import type { Framing } from "../encoding/framing.ts";
 import { HeldRequest } from "./held-request.ts";
 import { RequestBody } from "./request-body.ts";
@@ -240,7 +240,8 @@ export class RequestReader implements Job {
     ));
     if (bytes > heldResources.bytes && !account.hasRoom("pending", bytes - heldResources.bytes)) {
       const isSmall = message.length <= SMALL_REQUEST_BYTES;
-      const mayUseEmergencyMemory = isSmall && this.#parse((small) => isEssential(name, small));
+      const mayUseEmergencyMemory =
+        isSmall && this.#parse((smallMessage) => mayUseReservedMemory(name, smallMessage));
       heldResources.release();
       heldResources.setUploader(null);
       if (isSmall && !isBidirectional) {
@@ -346,7 +347,9 @@ export class RequestReader implements Job {
     const bytes = this.#framing.copyBorrowedBytes() + (this.#encodedRequest?.length ?? 0);
     const uncoveredBytes = Math.max(0, bytes - (this.#heldResources?.bytes ?? 0));
     this.#bufferedInputCharge.set(this.#receiver.account, "requests", uncoveredBytes);
-    if (uncoveredBytes > 0) this.#receiver.connection.limits?.noteBuffered(this.#receiver.account);
+    if (uncoveredBytes > 0) {
+      this.#receiver.connection.limits?.noteBufferedInput(this.#receiver.account);
+    }
     this.#body.setFlowing(this.#needsInput && !this.#isPaused);
   }
 }

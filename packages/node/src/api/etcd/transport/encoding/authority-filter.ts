@@ -44,14 +44,14 @@ const HASH_SIGN = { plain: 0x23, huffman: 0xffa } as const;
  * - `once`: at most the first request.
  * - `always`: every request, because the client is, or may be, etcd's Go client 3.5.0.
  */
-export type RepairMode = "undecided" | "once" | "always";
+export type ReplacementMode = "undecided" | "once" | "always";
 
 /**
  * Parses the HTTP/2 frames of one connection, starting at the connection preface, and replaces
  * `:authority` in them.
  */
 export class AuthorityFilter {
-  repairMode: RepairMode = "undecided";
+  replacementMode: ReplacementMode = "undecided";
   /** Whether the client's settings have arrived. */
   hasSettings = false;
   /**
@@ -119,8 +119,8 @@ export class AuthorityFilter {
     }
   }
 
-  #setModeIfUndecided(mode: RepairMode): void {
-    if (this.repairMode === "undecided") this.repairMode = mode;
+  #setModeIfUndecided(mode: ReplacementMode): void {
+    if (this.replacementMode === "undecided") this.replacementMode = mode;
   }
 }
 
@@ -167,7 +167,7 @@ function replaceAuthority(block: Buffer): boolean {
       break;
     }
     const value = block.subarray(offset, offset + length);
-    if (nameIndex === AUTHORITY_INDEX) return overwrite(block, lengthOffset, value);
+    if (nameIndex === AUTHORITY_INDEX) return overwriteHeaderValue(block, lengthOffset, value);
     offset += length;
   }
   return false;
@@ -178,7 +178,7 @@ function replaceAuthority(block: Buffer): boolean {
  * `#`. The decoded value does not grow, even if the old one was Huffman-coded: encoders use that
  * coding only if the result is no longer than the plain text.
  */
-function overwrite(block: Buffer, lengthOffset: number, value: Buffer): boolean {
+function overwriteHeaderValue(block: Buffer, lengthOffset: number, value: Buffer): boolean {
   const lengthByte = block.readUInt8(lengthOffset);
   const startsWithHash =
     lengthByte < HUFFMAN_FLAG

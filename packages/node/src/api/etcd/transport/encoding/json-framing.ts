@@ -24,7 +24,7 @@ export class JsonFraming implements Framing {
   /** Set while the caller has not authenticated. A lower size limit then applies. */
   isAnonymous = false;
   readonly #requestType: Message<unknown>;
-  readonly #declaredBytes: number;
+  readonly #cappedContentLength: number;
   readonly #jsonValuesMax: number;
   readonly #queue = new ByteQueue();
   /**
@@ -39,13 +39,13 @@ export class JsonFraming implements Framing {
   constructor(
     type: Message<unknown>,
     takesOneRequest: boolean,
-    declaredBytes: number,
+    contentLength: number,
     maxTxnOps: number = LIMITS.transactionOperations.value,
   ) {
     this.#jsonValuesMax = fieldLimitFor(type, LIMITS.jsonValues.value, maxTxnOps);
     this.#requestType = type;
     this.#awaitsRequest = takesOneRequest;
-    this.#declaredBytes = declaredBytes < JSON_MAX_BYTES ? declaredBytes : JSON_MAX_BYTES;
+    this.#cappedContentLength = contentLength < JSON_MAX_BYTES ? contentLength : JSON_MAX_BYTES;
   }
 
   push(chunk: Buffer): void {
@@ -64,7 +64,7 @@ export class JsonFraming implements Framing {
     const scan = this.#scanNextObject();
     if (scan === null) return 0;
     if (scan.isComplete || scan.scannedBytes <= SMALL_REQUEST_BYTES) return scan.scannedBytes;
-    return Math.min(this.#declaredBytes, this.#maxBytes());
+    return Math.min(this.#cappedContentLength, this.#maxBytes());
   }
 
   next(): Buffer | null {

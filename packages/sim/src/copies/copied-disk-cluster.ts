@@ -1,7 +1,7 @@
 import type { SeededRandom } from "@quorate/wire/random";
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { SimNode } from "../machine/sim-node.ts";
-import { SimSite } from "../founding/sim-site.ts";
+import { SimBootstrapHosts } from "../founding/sim-bootstrap-hosts.ts";
 import type { MemberData } from "../disk/sim-volume.ts";
 import { SimVolume } from "../disk/sim-volume.ts";
 
@@ -11,13 +11,13 @@ const CHECK_INTERVAL_MS = 100;
  * A simulated cluster for testing nodes that start from a copy of a disk. Such copies arise when an
  * operator snapshots, clones, reverts or moves the cluster's virtual machines.
  */
-export class CopiedDiskSite extends SimSite {
+export class CopiedDiskCluster extends SimBootstrapHosts {
   readonly random: SeededRandom = this.testbed.random.fork("copies");
   /** The hosts that run the cluster's real members. Cloned machines are not included. */
   readonly members: SimNode[] = [...this.hosts];
   #addedMachineCount = 0;
 
-  get leadingHost(): SimNode {
+  get leaderHost(): SimNode {
     const leader = this.members.find((host) => host.status()?.role === "leader");
     requireInvariant(leader !== undefined, "Liveness", () => "a healthy cluster has no leader");
     return leader;

@@ -60,7 +60,7 @@ interface User {
  * writes take turns. A write that exceeds these limits is queued here. Later writes on its
  * connection wait behind it, while other connections may overtake it.
  */
-export class WorkWindow {
+export class ExpensiveWriteThrottle {
   readonly #node: Dependencies;
   /** Runs jobs in later event loop iterations (turns), with a limited amount of work in each. */
   readonly #turnQueue: TurnQueue;
@@ -192,14 +192,14 @@ export class WorkWindow {
     const workBefore = store.work;
     const estimate = store.workEstimate(WORK_BUDGET_PER_TURN);
     write.work = this.#estimate(request, estimate);
-    const nonExemptWork = write.work - estimate.exemptWork;
+    const workCountedTowardLimit = write.work - estimate.exemptWork;
     // Count this method's CPU cost against the budget of the current event loop iteration. The
     // increase in `store.work` is the cost of computing the estimate. The cost of validating and
     // encoding the write is not measured, so `write.work` is used as an upper bound for it.
     this.#turnQueue.charge(store.work - workBefore + Math.min(write.work, WORK_BUDGET_PER_TURN));
-    if (request.type === "Txn" && nonExemptWork > LIMITS.transactionWork.value) {
+    if (request.type === "Txn" && workCountedTowardLimit > LIMITS.transactionWork.value) {
       this.#dequeue(user, write);
-      this.#refuseExcessive(request, write, nonExemptWork);
+      this.#refuseExcessive(request, write, workCountedTowardLimit);
     } else if (this.#mayProposeOrJoinWaiters(user, write.work)) {
       this.#dequeue(user, write);
       this.#proposeAndTrack(user, write, write.work);

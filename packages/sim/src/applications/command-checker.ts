@@ -7,7 +7,7 @@ import type { Execution } from "./sim-application.ts";
  * checksum of the applied commands. Compares the members' command executions with each other, and
  * with the replies that clients received.
  */
-export class CommandLedger {
+export class CommandChecker {
   /**
    * The reply of each executed command, by lineage and log index. A lineage is one generation of
    * the cluster: each rebuild or restore starts the next one.
@@ -88,7 +88,7 @@ export class CommandLedger {
       id,
       (this.#repliesByCommandId.get(id) ?? new Set<string>()).add(reply),
     );
-    this.#checkNotAppliedClaim(id);
+    this.#requireNotAppliedIfReportedSo(id);
   }
 
   checkResult(id: string, result: Uint8Array | RequestError): void {
@@ -101,7 +101,7 @@ export class CommandLedger {
         () => `command ${id}: ${result.message}`,
       );
       if (result.outcome === "notApplied") this.#idsReportedNotApplied.add(id);
-      this.#checkNotAppliedClaim(id);
+      this.#requireNotAppliedIfReportedSo(id);
       return;
     }
     const reply = Buffer.from(result).toString();
@@ -112,7 +112,7 @@ export class CommandLedger {
     );
   }
 
-  #checkNotAppliedClaim(id: string): void {
+  #requireNotAppliedIfReportedSo(id: string): void {
     requireInvariant(
       !this.#idsReportedNotApplied.has(id) || !this.#repliesByCommandId.has(id),
       "Honest Outcomes",

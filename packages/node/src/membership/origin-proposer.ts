@@ -6,11 +6,11 @@ import { allMembers } from "../raft/index.ts";
 import type { DriverObserver } from "../driver/driver-outcomes.ts";
 
 /**
- * The dependencies of {@link OriginKeeper}. A cluster's "origin" is a record in its Raft
+ * The dependencies of {@link OriginProposer}. A cluster's "origin" is a record in its Raft
  * configuration that holds a random id. Nodes compare this id to detect that their logs come from
  * different clusters.
  */
-export interface OriginKeeperOptions {
+export interface OriginProposerOptions {
   readonly nodeId: NodeId;
   /** The unique id of this node's data directory. */
   readonly incarnation: Incarnation;
@@ -24,7 +24,7 @@ export interface OriginKeeperOptions {
   ) => Pick<Hello, "incarnation" | "capabilities" | "origin"> | null;
   /** Proposes an origin. Does nothing if that is not possible now. */
   readonly propose: (origin: Origin) => void;
-  /** Called when this node learns its cluster's origin (see {@link OriginKeeper}). */
+  /** Called when this node learns its cluster's origin (see {@link OriginProposer}). */
   readonly onOriginKnown: () => void;
 }
 
@@ -37,10 +37,10 @@ export interface OriginKeeperOptions {
  * takes a snapshot, or changes the membership as the leader. So the leader waits until every member
  * is connected and has declared support for origins.
  */
-export class OriginKeeper implements DriverObserver {
-  readonly #options: OriginKeeperOptions;
+export class OriginProposer implements DriverObserver {
+  readonly #options: OriginProposerOptions;
 
-  constructor(options: OriginKeeperOptions) {
+  constructor(options: OriginProposerOptions) {
     this.#options = options;
   }
 

@@ -20,7 +20,7 @@ export function mayInvalidateCertificates(before: TrustSettings, after: TrustSet
  * the revocation lists have changed, and checks the chain that an authentication token carries. The
  * result must agree with TLS, or the node would close connections that TLS accepts.
  */
-export class TrustCheck {
+export class CertificateChainVerifier {
   readonly #authorities: readonly X509Certificate[];
   readonly #revocationLists: readonly RevocationList[];
   /** The times at which a CA becomes valid or expires. */

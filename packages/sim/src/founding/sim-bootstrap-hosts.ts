@@ -23,7 +23,7 @@ export type SimInit = SimCommand<InitResult | InitError>;
  * runs `quorate init`. Checks that only one cluster is created, and that the cluster keeps its
  * acknowledged writes.
  */
-export class SimSite extends HostGroup {
+export class SimBootstrapHosts extends HostGroup {
   readonly program: SimProgram;
   /** Called when a leader appends a configuration. */
   onConfigurationAppended: (leader: SimNode) => void = () => undefined;
@@ -172,7 +172,7 @@ export class SimSite extends HostGroup {
    * Called when a host writes to its disk. Checks that all initial members have stored the same
    * origin id. Otherwise they would reject each other's connections.
    */
-  protected override handleWrite(host: SimNode): void {
+  protected override handleNonMemberWrite(host: SimNode): void {
     const origins = this.hosts.flatMap(
       ({ volume }) => volume.member?.plan.configuration.origin?.id ?? [],
     );
@@ -181,7 +181,7 @@ export class SimSite extends HostGroup {
       "One History",
       () => `directories were founded with the origins ${origins.join(", ")}`,
     );
-    super.handleWrite(host);
+    super.handleNonMemberWrite(host);
   }
 
   protected handleStep(host: SimNode, before: RaftView, after: RaftView): void {

@@ -43,7 +43,7 @@ export function describeAccounts(accounts: Iterable<readonly [string, string]>):
  * cluster applied. Rebuilding or restoring the cluster starts a new history of changes, called a
  * lineage. Each lineage is replayed separately.
  */
-export class ValueLedger {
+export class ValueWorkloadChecker {
   /** The outcomes of transactions that wrote, by id. */
   readonly outcomes: Map<string, "applied" | "notApplied" | "unknown"> = new Map();
   /** The states of the accounts that read-only transactions saw. */

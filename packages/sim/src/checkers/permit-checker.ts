@@ -17,7 +17,7 @@ interface Contender {
  * entitles it to one. A lock counts as a semaphore with one permit. The check assumes accurate
  * clocks, and is valid only until the cluster is rebuilt or restored.
  */
-export class PermitLedger {
+export class PermitChecker {
   /** Everyone who holds or awaits a permit, by store key, oldest first. */
   readonly #contenders = new Map<string, Contender>();
   /**

@@ -42,7 +42,7 @@ interface PreparedEntry {
  * hidden, and each expired lease's keys are deleted in a separate revision. A reader therefore sees
  * only states that would also occur if the entry were applied at once.
  */
-export class SplitWork {
+export class IncrementalApplier {
   readonly #state: KvState;
   readonly #createClientCommands: (entry: LogEntry) => ClientCommands;
   /**

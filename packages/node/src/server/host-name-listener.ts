@@ -39,7 +39,7 @@ export class OwnHostNameError extends ListenError {
   }
 }
 
-export interface ListenByNameOptions {
+export interface HostNameListenerOptions {
   readonly address: Address;
   /** Where the other members reach this node, as `host:port`. */
   readonly advertiseAddress: string;
@@ -58,9 +58,9 @@ export interface ListenByNameOptions {
 export function createPortListener(
   setting: string,
   { nodeId, listenAddress, advertiseAddress, initialCluster }: NodeConfig,
-  options: Pick<ListenByNameOptions, "listen" | "log">,
+  options: Pick<HostNameListenerOptions, "listen" | "log">,
   members: () => readonly MemberAddress[] = () => [],
-): ListenByName {
+): HostNameListener {
   const text = setting.includes(":") ? setting : listenAddress.replace(/\d+$/u, setting);
   const address = parseAddress(text);
   assert(address !== null, `${setting} passed validation but is not an address`);
@@ -69,7 +69,7 @@ export function createPortListener(
       .filter(({ id }) => id !== nodeId)
       .map((member) => member.address);
   const stack = systemStack;
-  return new ListenByName({ ...options, address, advertiseAddress, peerAddresses, stack });
+  return new HostNameListener({ ...options, address, advertiseAddress, peerAddresses, stack });
 }
 
 /**
@@ -79,14 +79,14 @@ export function createPortListener(
  * - Many systems map their own name to loopback. The node then also listens on an address that the
  * other members can reach.
  */
-export class ListenByName {
-  readonly #options: ListenByNameOptions;
+export class HostNameListener {
+  readonly #options: HostNameListenerOptions;
   #timer: StackTimer | null = null;
   #isStopped = false;
   readonly #boundIps = new Set<string>();
   readonly #loggedWarnings = new Set<string>();
 
-  constructor(options: ListenByNameOptions) {
+  constructor(options: HostNameListenerOptions) {
     this.#options = options;
   }
 
@@ -168,7 +168,7 @@ export class ListenByName {
       `${host} resolves to the loopback address ${listener.host}, which other machines cannot reach: ` +
         'correct the hosts file, or set "listen"',
     );
-    const ip = await this.#addressTowardsPeers();
+    const ip = await this.#localAddressForReachingPeers();
     if (ip !== null) {
       await this.#alsoListenOn(listener, ip, "the other members are reached through it");
     }
@@ -187,7 +187,7 @@ export class ListenByName {
     }
   }
 
-  async #addressTowardsPeers(): Promise<string | null> {
+  async #localAddressForReachingPeers(): Promise<string | null> {
     const { address, peerAddresses, stack } = this.#options;
     for (const peer of peerAddresses().map((text) => parseAddress(text))) {
       if (peer === null || peer.host === address.host || this.#isStopped) continue;

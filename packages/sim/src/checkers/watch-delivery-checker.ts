@@ -19,7 +19,7 @@ export interface WatchFilter extends KeyRange {
  * client must receive every change to its keys exactly once and in order. If it reconnects partway
  * through a revision, that revision must be sent again in full.
  */
-export class WatchedChanges {
+export class WatchDeliveryChecker {
   readonly #clientName: string;
   readonly #store: StoreChecker;
   readonly #filter: WatchFilter;
@@ -43,7 +43,7 @@ export class WatchedChanges {
    * Called when a node starts or resumes the watch at `startRevision`. `seenRevision` is the newest
    * revision that the client had seen by then.
    */
-  opened(startRevision: number, seenRevision: number): void {
+  onWatchOpened(startRevision: number, seenRevision: number): void {
     const isFirstOpen = this.#nextRevision === 0;
     this.#require(
       isFirstOpen ? startRevision > seenRevision : startRevision === this.#nextRevision,
@@ -59,7 +59,7 @@ export class WatchedChanges {
    * events of the same revision follow in another message. `compactRevision` is the oldest revision
    * that the node could read when it sent the message.
    */
-  received({ revision, isPart, events }: WatchMessage, compactRevision: number): void {
+  onMessage({ revision, isPart, events }: WatchMessage, compactRevision: number): void {
     this.#require(
       revision >= this.#nextRevision - 1 && revision <= this.#store.model.revision,
       () =>
@@ -90,7 +90,7 @@ export class WatchedChanges {
    * Called when the node has compacted away the next revision to deliver. The client resumes at
    * `compactRevision`.
    */
-  compacted(compactRevision: number): void {
+  onCompacted(compactRevision: number): void {
     this.#require(
       this.#nextRevision < compactRevision && compactRevision <= this.#store.model.compactRevision,
       () => `was refused ${this.#nextRevision} by a node compacted at ${compactRevision}`,
