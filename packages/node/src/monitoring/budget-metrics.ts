@@ -23,7 +23,7 @@ export const BUDGET_METRICS: readonly StateMetric<MemoryBudget>[] = [
   ],
   [
     "quorate_memory_budget_used_bytes",
-    "What it holds for them.",
+    "The memory that the node holds for clients.",
     (budget) =>
       POOLS.flatMap(([pool, field]) =>
         MEMORY_USES.map((use) => [{ pool, use }, budget[field].usage[use]]),
@@ -33,7 +33,7 @@ export const BUDGET_METRICS: readonly StateMetric<MemoryBudget>[] = [
   ],
   [
     "quorate_memory_budget_user_bytes",
-    "What each of the five largest users holds.",
+    "The memory held for each of the five users that use the most.",
     (budget) => {
       const users = budget.largestUsers();
       const sampleOf = (_: unknown, at: number) =>

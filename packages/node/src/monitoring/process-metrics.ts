@@ -46,7 +46,7 @@ export const PROCESS_METRICS: readonly StateMetric<ProcessState>[] = [
   ["quorate_disk_free_bytes", "Free space for the data directory.", (state) => state.diskFreeBytes],
   [
     "quorate_certificate_expiry_timestamp_seconds",
-    "When the first of a kind expires, of those that the node cannot renew.",
+    "The earliest expiry, per kind, of the certificates that the node cannot renew itself.",
     ({ expiringCredentials, access }) => [
       ...earliestPerKind(expiringCredentials).map(
         ({ kind, expiresAtMs }) => [{ kind }, expiresAtMs / 1000] as const,
@@ -57,7 +57,7 @@ export const PROCESS_METRICS: readonly StateMetric<ProcessState>[] = [
   ],
   [
     "quorate_certificate_lifetime_seconds",
-    "For how long that one is valid in all.",
+    "The total validity period of the first certificate of each kind to expire.",
     ({ expiringCredentials }) =>
       earliestPerKind(expiringCredentials).map(({ kind, validFromMs, expiresAtMs }) => [
         { kind },
