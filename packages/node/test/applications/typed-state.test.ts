@@ -130,7 +130,8 @@ test("typed state machine: an unserializable value is rejected in the initial st
   const getter = Object.defineProperty({}, "a", { get: () => 1, enumerable: true });
   const instances = [new URL("a:b"), new (class extends Map {})(), /a/u, new Float32Array(1)];
   const gap = Object.assign([], { length: 2 });
-  for (const bad of [...instances, getter, gap, () => 1, Symbol("a"), new Set([{}])]) {
+  const gapAndExtra = Object.assign([], { length: 1, extra: 1 });
+  for (const bad of [...instances, getter, gap, gapAndExtra, () => 1, Symbol("a"), new Set([{}])]) {
     const message = /would not survive|must be primitives/u;
     assert.throws(() => defineApplication({ bad }), message);
     assert.match(run(({ list }) => [list.push(1, { bad }), list.shift()]).join(), message);

@@ -166,9 +166,13 @@ function checkProperties(value: object, kind: DataKind, parentKey: unknown): voi
         throw notDataError("a getter, a symbol key or a hidden property", key);
       }
     }
-  } else if (keys.length !== (Array.isArray(value) ? value.length + 1 : 0)) {
-    throw notDataError(`a gap or an extra property in the ${kind}`, parentKey);
+    return;
   }
+  // An array's keys are its indexes, then "length", and then any extra properties.
+  const hasExpectedKeys = Array.isArray(value)
+    ? keys.length === value.length + 1 && keys.at(-1) === "length"
+    : keys.length === 0;
+  if (!hasExpectedKeys) throw notDataError(`a gap or an extra property in the ${kind}`, parentKey);
 }
 
 /**
