@@ -146,9 +146,8 @@ export class KeySpace {
   }
 
   /**
-   * Compare-and-swap: sets a key only if it has not changed since it was read. For `since`, pass
-   * the record that was read, or its modRevision. If the key has changed, the result contains the
-   * current record.
+   * Compare-and-swap: sets a key only if it is unchanged since `since`, which is the record that a
+   * read found, or its modRevision. Otherwise the result contains the current record.
    */
   putIfUnchanged(
     key: ByteSource,

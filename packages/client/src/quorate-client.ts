@@ -218,11 +218,10 @@ export class QuorateClient extends KeySpace {
   }
 
   /**
-   * Submits a command to the application state machine that the members run beside the store.
-   * Resolves with the result once the command is committed and applied on the leader.
-   * Like any write, the command is retried through failovers and applied once. A retry gets the
-   * original reply. If that reply was larger than 1 MiB, or the cluster no longer has it, the call
-   * fails with `invalid` and the outcome `unknown`.
+   * Submits a command to the application state machine that the members run beside the store, and
+   * resolves with its result once the command is committed and applied on the leader. Like any write,
+   * it is retried through failovers and applied once. A retry gets the original reply, unless that is
+   * above 1 MiB or no longer remembered: then it fails with `invalid` and the outcome `unknown`.
    */
   apply(command: ByteSource, options: OrDefault<RequestOptions> = {}): Promise<Uint8Array> {
     return rejectOnThrow(() => this.#deps.writes.apply(command, options));
@@ -365,10 +364,9 @@ export class QuorateClient extends KeySpace {
   }
 
   /**
-   * Injects network faults at the node at `endpoint` (`host:port`). `rules` replace its current
-   * faults, and expire after `ttlMs`. An empty list clears the faults. Resolves with how long the
-   * faults will last, in ms. Fails with `faultsNotAllowed` unless the node runs with
-   * `--allow-faults`.
+   * Replaces the link faults of the node at `endpoint` (`host:port`) with `rules` for `ttlMs`. An
+   * empty list clears them. Resolves with their duration in ms. Fails with `faultsNotAllowed`
+   * unless the node runs with `--allow-faults`.
    */
   setFaults(
     endpoint: string,
@@ -435,6 +433,7 @@ export class QuorateClient extends KeySpace {
 
   /**
    * Closes the client.
+   *
    * - Campaigns started with {@link lead} are stopped first, and get up to a second to resign.
    * - Pending requests, watches and ranges fail with a RequestError `closed`. Its outcome is
    * `unknown` for a write that a node may have received, and `notApplied` otherwise.

@@ -139,9 +139,8 @@ export class Auth {
   }
 
   /**
-   * Deletes a user. Also deletes the role `user@NAME`, which holds the permissions granted directly
-   * to user NAME, unless another user has that role. The user's certificates and password stop
-   * working, and the user's watches end.
+   * Deletes a user, and its personal role `user@NAME` unless another user also has that role. The
+   * user's certificates and password stop working, and its watches end.
    */
   async deleteUser(user: string, options?: OrDefault<RequestOptions>): Promise<AuthChangeResult> {
     parseChanges([{ kind: "deleteUser", user }]);
@@ -220,10 +219,7 @@ export class Auth {
     return this.change([{ kind: "deleteRole", role }], options);
   }
 
-  /**
-   * Lets a role read or write `keys`. Replaces any permission that the role has for exactly the
-   * same keys.
-   */
+  /** Lets a role read or write `keys`, in place of an earlier grant of the same keys. */
   grantPermission(
     role: string,
     type: PermissionType,

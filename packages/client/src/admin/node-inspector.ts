@@ -107,7 +107,7 @@ export class NodeInspector {
   }
 
   /**
-   * Injects `fault` into ("aims it at") this node for `ttlMs`. A `ttlMs` of 0 clears that fault,
+   * Injects `fault` into this node for `ttlMs`. A `ttlMs` of 0 clears that fault,
    * and a null `fault` clears all faults. Fails with `faultsNotAllowed` unless the node runs with
    * `--allow-faults`. Faults do not survive a restart.
    */

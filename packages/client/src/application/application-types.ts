@@ -26,8 +26,8 @@ export interface TypedApplication {
   /** Replaces the whole state. */
   load(state: Uint8Array): void;
   /**
-   * Hashes the state. The hash covers everything that a command or query can observe, including the
-   * order of keys.
+   * Hashes the state: the hash covers everything that a handler can observe, including the order of
+   * keys.
    */
   hash(): Uint8Array;
 }

@@ -11,10 +11,10 @@ import { deniedError, denialCode } from "../security/denial.ts";
 /**
  * Which node a request needs.
  * - `leader`: the leader.
- * - `led`: any node that currently has a leader, so either a follower or the leader itself.
+ * - `withLeader`: any node that currently has a leader, so either a follower or the leader itself.
  * - `any`: any node that answers.
  */
-export type NodeRequirement = "leader" | "led" | "any";
+export type NodeRequirement = "leader" | "withLeader" | "any";
 
 /**
  * The timeout of a long poll. A node that is not the leader delays its status reply until it is
@@ -397,7 +397,7 @@ function meetsNeed(need: NodeRequirement, { leaderId, nodeId }: NodeStatus): boo
   switch (need) {
     case "leader":
       return false;
-    case "led":
+    case "withLeader":
       return leaderId !== null && leaderId !== nodeId;
     case "any":
       return true;

@@ -104,10 +104,10 @@ export interface Mirror<Value = StoredRecord> extends AsyncDisposable {
   /** The number of keys, including those with invalid values. */
   readonly size: number;
   /**
-   * The value of `key`, or undefined if there is no such key. Pass the whole key, including the
-   * mirrored prefix.
+   * The value of `key`, which includes the prefix, or undefined if there is no such key.
+   *
    * @throws RequestError `invalid` if the key is not among the mirrored ones, or an
-   * {@link InvalidValueError}.
+   *   {@link InvalidValueError}.
    */
   get(key: ByteSource): Value | undefined;
   /** Whether `key` exists, even with an invalid value. */

@@ -42,12 +42,9 @@ const CONFLICT_PROBES_MAX_COMMIT_BYTES: number = ENTRY_DATA_MAX_BYTES / 4;
 
 export interface TransactOptions {
   /**
-   * Timeout in ms for all attempts together, including the time that your function takes. Default:
-   * the client's `timeoutMs`.
-   *
-   * When several calls on one client contend for the same key, they wait in a queue. The default
-   * timeout restarts each time the call moves up in that queue. A timeout that you set here does
-   * not restart.
+   * Timeout in ms for all attempts together, including the time that the function takes. Default:
+   * the client's `timeoutMs`, which restarts whenever the call advances in the client's queue for a
+   * contended key.
    */
   readonly timeoutMs?: number;
   /** The maximum number of times that the function runs. Default: as many as the timeout allows. */

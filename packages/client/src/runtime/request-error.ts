@@ -25,10 +25,7 @@ export class AnswerError extends QuorateError {
   readonly leaderAddress: string | null;
   /** For `compacted`: the oldest readable revision, if known. */
   readonly compactRevision?: number | null;
-  /**
-   * A more specific cause. Present if `code` can have several causes, and the node reported which
-   * one applies.
-   */
+  /** Present if `code` has several causes, and the node has named one. */
   declare readonly reason?: ErrorReason;
   /** For `permissionDenied`: the user who lacks the permission, if the node has named one. */
   declare readonly user?: string;
@@ -102,10 +99,7 @@ export class RequestError extends QuorateError {
   readonly attempts: readonly Attempt[];
   /** For `compacted`: the oldest revision that can be read or watched from, if known. */
   readonly compactRevision: number | null;
-  /**
-   * A more specific cause. Present if `code` can have several causes, and a node reported which one
-   * applies.
-   */
+  /** Present if `code` has several causes, and a node has named one. */
   declare readonly reason?: ErrorReason;
 
   constructor(

@@ -51,9 +51,8 @@ export interface HistoryStream extends AsyncIterableIterator<HistoryChange>, Asy
   /** The store's revision when the first page was read. */
   readonly revision: number;
   /**
-   * The revision up to which the history has been compacted, or 0 if nothing has been compacted.
-   * Compaction keeps only the value that each key had at this revision. So the stream includes an
-   * older change only if the change wrote such a value. These older changes come in key order.
+   * The history before this revision has been compacted: of those changes, only the values that
+   * were still current at this revision are listed, in key order. 0 if nothing is compacted.
    */
   readonly compactRevision: number;
   next(): Promise<IteratorResult<HistoryChange, undefined>>;
@@ -106,7 +105,7 @@ export function revisionAt(
   });
   const limits = calls.limitsOf(new PassedOptions(options, CANCELLATION_OPTION_NAMES));
   return calls
-    .call(0, limits, { ...request, nodeRequirement: "led" })
+    .call(0, limits, { ...request, nodeRequirement: "withLeader" })
     .then(({ revision }) => revision);
 }
 
@@ -167,7 +166,7 @@ class HistoryReader extends CancellableIterator<HistoryChange> implements Histor
     return this.#calls.call(
       sizeBytes,
       { ...this.#limits, signal },
-      { ...request, nodeRequirement: "led" },
+      { ...request, nodeRequirement: "withLeader" },
     );
   }
 }

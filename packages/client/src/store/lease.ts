@@ -54,12 +54,12 @@ export interface Lease extends AsyncDisposable {
   /** The lease expires after this many ms without a keep-alive, by the cluster's clock. */
   readonly ttlMs: number;
   /**
-   * Aborts when the lease has ended or may have ended. That is at the latest `ttlMs` after the last
-   * acknowledged keep-alive was sent. Check `lease.signal.aborted` before any work that needs the
-   * lease: it is accurate even after this process was paused.
-   * The abort reason is a RequestError, normally with the code `leaseNotFound`. If the cluster was
-   * rebuilt or restored, its `cause` is a `historyChanged` error. If the lease ran out because
-   * keep-alives were denied access, the code is that of the denial, such as `unauthenticated`.
+   * Aborts when the lease has ended or may have: at the latest `ttlMs` after the last acknowledged
+   * keep-alive was sent. The reason is a RequestError `leaseNotFound`, whose `cause` is
+   * `historyChanged` after a rebuild or a restore. If the cluster did not let this client renew it
+   * in time, the reason has the denial's code, such as `unauthenticated`. Check
+   * `lease.signal.aborted` before any work that needs the lease: it is accurate even after this
+   * process was paused.
    */
   readonly signal: AbortSignal;
   /**

@@ -72,7 +72,7 @@ export async function queryApplication(
  * client has seen in the cluster's current history (`nodes.lineage`).
  *
  * Any node can serve a stale query. Other queries need a node that knows the leader, which
- * `nodeRequirement` calls `"led"`.
+ * `nodeRequirement` calls `"withLeader"`.
  */
 function queryRequest(
   calls: ClientCalls,
@@ -99,7 +99,7 @@ function queryRequest(
       return { answer: reply.answer?.slice() ?? null };
     },
     effect: "read",
-    nodeRequirement: consistency === "stale" ? "any" : "led",
+    nodeRequirement: consistency === "stale" ? "any" : "withLeader",
     pinnedTo,
     allowedReplyDelayMs: longPollMs,
   };

@@ -121,8 +121,8 @@ export function readPage(
       return reply;
     },
   });
-  /** The kind of node that can serve the read. `led` means a node that knows the leader. */
-  const nodeRequirement = consistency === "stale" ? "any" : "led";
+  /** The kind of node that can serve the read. `withLeader` means a node that knows the leader. */
+  const nodeRequirement = consistency === "stale" ? "any" : "withLeader";
   const sizeBytes = selection.key.byteLength + selection.rangeEnd.byteLength;
   return calls.call(sizeBytes, limits, { ...request, nodeRequirement, pinnedTo });
 }

@@ -26,7 +26,7 @@ export interface ValueResult extends GetResult {
 
 /**
  * The client's read requests. A stale read may go to any node. Other reads go to a node that knows
- * the leader (`need: "led"`).
+ * the leader (`need: "withLeader"`).
  */
 export class Reads {
   readonly #calls: ClientCalls;
@@ -56,7 +56,7 @@ export class Reads {
       }),
       extractResult: this.#handleGetReply,
       effect: "read",
-      nodeRequirement: consistency === "stale" ? "any" : "led",
+      nodeRequirement: consistency === "stale" ? "any" : "withLeader",
       pinnedTo,
     });
   }

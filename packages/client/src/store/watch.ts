@@ -203,7 +203,7 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
     this.#stopSearching = null;
     this.#startDeadline();
     // After a failure, search for a node that knows the leader; the search calls such a node
-    // `"led"`. Any other node may be partitioned, or removed from the cluster.
+    // `"withLeader"`. Any other node may be partitioned, or removed from the cluster.
     const watchedNodes = this.#shared.nodes;
     const preferred = this.#options.prefersLeader
       ? nodes.leaderEndpoint
@@ -218,7 +218,7 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
     }
     const startSearch = (endpointToAvoid: string | null): (() => void) =>
       search.wait({
-        need: "led",
+        need: "withLeader",
         endpointToAvoid,
         onFound: (endpoint) => this.#openStream(endpoint),
         onDenied: (error) => this.#onDenied(error),

@@ -41,9 +41,8 @@ export interface TestCluster extends AsyncDisposable {
    */
   readonly etcdEndpoints?: readonly string[];
   /**
-   * The value to pass as the `credentials` option of your own clients. It is the path of the
-   * cluster key if `secure` is set, and false otherwise. Add `user` and `password` to connect as
-   * somebody other than the admin.
+   * For the option `credentials` of your own clients: the path of the cluster key, or false without
+   * `secure`. Add `user` and `password` to connect as somebody other than the admin.
    */
   readonly credentials?: string | false;
   /**

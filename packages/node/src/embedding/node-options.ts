@@ -43,7 +43,10 @@ export interface NodeOptions {
    * free one. Default: the setting `etcd-listen`, or no such API.
    */
   readonly etcdListen?: string | number;
-  /** Any other setting of the daemon, as in docs/reference/configuration.md: `{ "election-timeout-ms": 600 }`. */
+  /**
+   * Any other setting of the daemon, as in docs/reference/configuration.md: `{
+   * "election-timeout-ms": 600 }`.
+   */
   readonly settings?: Readonly<Record<string, unknown>>;
   /**
    * The credentials of the node's built-in client, or the path of their file. By default the client
@@ -52,11 +55,10 @@ export interface NodeOptions {
    */
   readonly credentials?: string | Credentials;
   /**
-   * Called once if the node stops serving without being asked to. The causes are:
-   * - Its application failed, or it hit a bug. By default, the error is thrown as an uncaught
-   * exception.
-   * - The other members report that this node has lost its data, or that a restore has replaced
-   * that data. By default, a process warning is emitted.
+   * Called once when the node has stopped serving by itself: its application failed, it hit a bug,
+   * or the other members report that it has lost its data, or that a restore has replaced it.
+   * Default: the error is thrown as an uncaught exception, except that lost or replaced data is a
+   * process warning.
    */
   readonly onFailure?: (error: Error) => void;
 }

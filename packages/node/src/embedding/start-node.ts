@@ -57,12 +57,10 @@ export interface RunningNode extends AsyncDisposable {
 }
 
 /**
- * Starts a node in this process. The node resumes from its data directory if that already has data.
- * Resolves once the node accepts connections. The cluster elects a leader once a majority of the
- * members is running.
+ * Starts a node in this process, on its existing data or for the first time. On return it accepts
+ * connections. The cluster elects a leader once a majority of the members is running.
  *
- * @throws ConfigError, StorageError, ListenError or ApplicationError, each with advice on how to
- * fix the problem.
+ * @throws ConfigError, StorageError, ListenError or ApplicationError, each with a remedy.
  * @throws TypeError if `application` is not valid.
  */
 export async function startNode(options: NodeOptions): Promise<RunningNode> {

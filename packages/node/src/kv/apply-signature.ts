@@ -19,8 +19,8 @@ const PARAMETER_WITH_LITERAL_DEFAULT =
  * Passing the context would silently turn `dryRun` on.
  *
  * The check inspects the function's source. The result is false only if the second parameter
- * defaults to a boolean, a number or a string, and the function reads neither `index` nor `timeMs`
- * from that parameter.
+ * defaults to a boolean, a number or a string, and the function does not visibly use it as the
+ * context.
  */
 export function takesContext(apply: object): boolean {
   const tokens = [...Function.prototype.toString.call(apply).matchAll(TOKEN)]

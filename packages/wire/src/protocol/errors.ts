@@ -1,8 +1,7 @@
 /**
- * Base class of all operational errors in Quorate's packages. An operational error has an external
- * cause, such as the network, the disk or bad input, and a caller may handle it. Bugs do not use
- * this class. Neither do the protocol's routine rejections of requests, which are returned instead
- * of thrown. Read details from the error's fields, and never parse `message`.
+ * Base class of all operational errors in Quorate's packages: something outside the code failed,
+ * and a caller may handle it. Bugs do not use this class, and rejections that the protocol expects
+ * are return values. Details are in fields: never parse `message`.
  */
 export abstract class QuorateError extends Error {
   /** Identifies the error. Each subclass has a fixed set of codes. */

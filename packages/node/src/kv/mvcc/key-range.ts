@@ -66,7 +66,7 @@ export function visitRange(
  * The scan reads the key index one leaf at a time. A leaf lists its keys by their numeric ids,
  * called slots. Deleted keys stay in the index and do not count toward a request's limit, so even a
  * small request may have to scan many of them. If most keys in a leaf are deleted, this function
- * therefore caches the slots of the remaining keys in `leaf.tally`, a summary of the leaf. Later
+ * therefore caches the slots of the remaining keys in `leaf.liveKeyCache`. Later
  * scans use that cache if they read at or after its `validFromRevision`.
  */
 export function visitRangeUntilWorkLimit(
