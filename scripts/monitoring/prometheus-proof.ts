@@ -50,7 +50,8 @@ export async function proveMonitoring(terminal: Terminal, basePort: number): Pro
   await servers.start("prometheus", `prometheus ${files} --web.listen-address ${address}`);
 
   await checkMetrics(context, "n1");
-  await terminal.type(`quorate init; quorate status --wait healthy; quorate move-leader n1
+  await terminal.type(`quorate init; quorate status --wait healthy
+    quorate status 2>&1 | grep "leader n1," || quorate move-leader n1
     quorate user add shop --out shop.creds; quorate snapshot save first.snap`);
   await servers.start(
     "writer",
