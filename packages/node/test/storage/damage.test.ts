@@ -4,10 +4,9 @@ import { join } from "node:path";
 import { test } from "node:test";
 import type { TestContext } from "node:test";
 
-import type { EntryId } from "@quorate/wire";
+import { entryChecksum, type EntryId } from "@quorate/wire";
 import SqliteDatabase from "better-sqlite3";
 
-import { entryChecksum } from "../../src/storage/log/checksum.ts";
 import { PAGE_BYTES } from "../../src/storage/contracts/schema.ts";
 import { assertEntries, entriesOf, persist, pointAt } from "../contracts/storage.ts";
 import { bootstrapped, change, flipByte, makeSnapshot, open } from "./data-place.ts";
@@ -136,6 +135,34 @@ test("openStorage: an entry with a lower term than the previous entry counts as 
   );
   await assertRepaired(directory, [3, 6], { index: 8, term: 2 }, /has term 1/u);
 });
+
+test("openStorage: accepts no-ops with the checksum 0, whether compacted, inside the log or last", async (t) => {
+  const directory = await withLog(t);
+  for (const index of [3, 6, 8]) {
+    change(
+      directory,
+      "REPLACE INTO log (idx, term, kind, data, checksum) VALUES (?, 2, 'noop', x'', 0)",
+      index,
+    );
+  }
+  const storage = await open(directory);
+  const kinds = storage.recovered.entries.map(({ kind }) => kind);
+  await storage.close();
+  assert.equal(storage.warning, null);
+  assert.deepEqual(kinds, ["command", "command", "noop", "command", "noop"]);
+});
+
+for (const [what, columns] of [
+  ["a command that lost its data and its checksum", "data = x'', checksum = 0"],
+  ["a no-op with data and the checksum 0", "kind = 'noop', checksum = 0"],
+  ["a no-op with a wrong checksum other than 0", "kind = 'noop', data = x'', checksum = 1"],
+]) {
+  test(`openStorage: truncates the log at ${what}`, async (t) => {
+    const directory = await withLog(t);
+    change(directory, `UPDATE log SET ${columns} WHERE idx = 7`);
+    await assertRepaired(directory, [3, 6], { index: 8, term: 2 }, /entry 7 does not match/u);
+  });
+}
 
 /** The end of the log is then unknown, so the node cannot decide how to vote. */
 const MISSING_ROWS: readonly (readonly [string, string, RegExp])[] = [

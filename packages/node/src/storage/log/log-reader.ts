@@ -1,9 +1,8 @@
-import { ENTRY_DATA_MAX_BYTES, EntryWriter } from "@quorate/wire";
+import { ENTRY_DATA_MAX_BYTES, entryChecksum, EntryWriter } from "@quorate/wire";
 import type { EntryId, EntryKind, LogIndex } from "@quorate/wire";
 import type { Database } from "better-sqlite3";
 
 import type { HardState, SnapshotPoint } from "../../raft/index.ts";
-import { entryChecksum } from "./checksum.ts";
 import { damaged } from "../failures/storage-error.ts";
 
 /** Entries are sent to the main thread in chunks of about this size. */
@@ -146,7 +145,7 @@ export class LogReader {
     // Adding the entry computes the same checksum that the row stores, so verifying it needs no
     // second pass over the bytes.
     const checksum = this.#chunk.add({ index, term, kind, data });
-    const matchesChecksum = checksum === row.checksum;
+    const matchesChecksum = checksum === row.checksum || isNoopWithoutChecksum(row);
     if (matchesChecksum && term >= this.#lastIntactEntry.term) {
       if (this.#chunk.sizeBytes >= CHUNK_BYTES) this.#flush();
       return null;
@@ -165,7 +164,7 @@ export class LogReader {
    */
   #requireIntactLastRow(): void {
     const row = this.#lastRow();
-    if (row === undefined || isIntact(row)) return;
+    if (row === undefined || isIntact(row) || isNoopWithoutChecksum(row)) return;
     throw damaged(this.#path, `the last row of table log does not match its checksum`);
   }
 
@@ -237,6 +236,14 @@ export class LogReader {
 function isIntact(row: LogRow): boolean {
   const { idx: index, term, kind, data } = row;
   return hasValidFields(row) && row.checksum === entryChecksum({ index, term, kind, data });
+}
+
+/**
+ * Before Node.js 24.15, releases up to 0.5 could compute 0 as the checksum of an entry without data.
+ * Such a row is accepted, but is not {@link isIntact}: 0 confirms neither its index nor its term.
+ */
+function isNoopWithoutChecksum(row: LogRow): boolean {
+  return row.checksum === 0 && row.kind === "noop" && hasValidFields(row) && row.data.length === 0;
 }
 
 /** Whether the fields are valid for an entry. SQLite returns whatever a corrupted page contains. */

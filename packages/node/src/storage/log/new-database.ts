@@ -1,10 +1,10 @@
 import * as fs from "node:fs";
 
-import { decodeEntries } from "@quorate/wire";
+import { decodeEntries, entryChecksum } from "@quorate/wire";
 import SqliteDatabase from "better-sqlite3";
 import type { Database } from "better-sqlite3";
 
-import { entryChecksum, rowChecksum } from "./checksum.ts";
+import { rowChecksum } from "./checksum.ts";
 import {
   hardStateValues,
   logBoundsValues,

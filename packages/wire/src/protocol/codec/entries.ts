@@ -67,6 +67,14 @@ export function checksumOfEnd(_entry: LogEntry, bytes: Uint8Array): number | nul
   return checksumOf(bytes);
 }
 
+/**
+ * The checksum in an entry's record, which the log on disk also stores.
+ * @throws EncodeError like {@link encodeEntries}.
+ */
+export function entryChecksum(entry: LogEntry): number {
+  return recordHeader(entry).readUInt32BE(CHECKSUM_OFFSET);
+}
+
 /** Size of one entry's record, in bytes. */
 function entryRecordBytes(entry: LogEntry): number {
   return HEADER_BYTES + entry.data.byteLength;
@@ -114,17 +122,7 @@ export function encodeEntriesWithoutCopy(entries: readonly LogEntry[]): BytePart
   if (dataBytes <= entries.length * ZERO_COPY_MIN_BYTES) return null;
   const parts: Uint8Array[] = [];
   for (const entry of entries) {
-    const header = Buffer.allocUnsafe(HEADER_BYTES);
-    const view = new DataView(header.buffer, header.byteOffset, HEADER_BYTES);
-    writeHeader(view, 0, entry);
-    const checksum =
-      checksumCache.get(entry) ??
-      cacheChecksum(
-        entry,
-        checksumOf(entry.data, checksumOf(header.subarray(CHECKSUMMED_RANGE_START))),
-      );
-    view.setUint32(CHECKSUM_OFFSET, checksum);
-    parts.push(header);
+    parts.push(recordHeader(entry));
     if (entry.data.length > 0) parts.push(entry.data);
   }
   return new ByteParts(parts);
@@ -252,6 +250,21 @@ function writeHeader(view: DataView, at: number, entry: LogEntry): number {
   writeUint64(view, at + TERM_OFFSET, entry.term);
   view.setUint8(at + KIND_OFFSET, ENTRY_KINDS_BY_CODE.indexOf(entry.kind));
   return end;
+}
+
+/** The bytes of an entry's record that precede its data. */
+function recordHeader(entry: LogEntry): Buffer {
+  const header = Buffer.allocUnsafe(HEADER_BYTES);
+  const view = new DataView(header.buffer, header.byteOffset, HEADER_BYTES);
+  writeHeader(view, 0, entry);
+  const checksum =
+    checksumCache.get(entry) ??
+    cacheChecksum(
+      entry,
+      checksumOf(entry.data, checksumOf(header.subarray(CHECKSUMMED_RANGE_START))),
+    );
+  view.setUint32(CHECKSUM_OFFSET, checksum);
+  return header;
 }
 
 function writeRecord(bytes: Uint8Array, view: DataView, at: number, entry: LogEntry): number {
