@@ -35,6 +35,9 @@ export const ASYNC_DISPOSE: symbol = Symbol.asyncDispose ?? Symbol.for("Symbol.a
  */
 export const WALL_NOW: () => number = Date.now;
 
+/** `performance.now`, captured because Sinon replaces the method on Node's own object. */
+export const MONOTONIC_NOW: () => number = performance.now.bind(performance);
+
 /** Built on promises, which tests never fake, because no module exports the real `queueMicrotask`. */
 export function queueMicrotask(task: () => void): void {
   Promise.resolve()

@@ -49,7 +49,14 @@ const portable: Plugin = {
       ? null
       : code
           .replaceAll(/\binstanceof Error\b/gu, "instanceof ErrorOfAnyRealm")
-          .replaceAll(/\bDate\.now\(\)/gu, "WALL_NOW()")
+          .replaceAll(/\bDate\.now\b/gu, "WALL_NOW")
+          .replaceAll(/(?<![\w.])performance\.now\b/gu, "MONOTONIC_NOW")
+          // In CommonJS, an import is looked up at each call, and would then find a fake timer.
+          .replaceAll(
+            /^import (\{[^}]+\}) from ("node:timers\/promises")/gmu,
+            (_, names: string, from: string) =>
+              `const ${names.replaceAll(" as ", ": ")} = process.getBuiltinModule(${from})`,
+          )
           .replaceAll("[Symbol.asyncDispose]", "[ASYNC_DISPOSE]")
           .replace('import.meta.dirname, "../../../../bin"', '__dirname, "../bin"')
           .replaceAll(

@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import type { NetworkStack } from "@quorate/wire/net";
-import { setLongTimeout } from "../src/runtime/long-timer.ts";
+import { ManualTime } from "../../testkit/src/manual-time.ts";
+import { atExtendableDeadline, setLongTimeout } from "../src/runtime/long-timer.ts";
 
 test("setLongTimeout splits a delay beyond Node's timer limit into several timers, and can be cancelled", () => {
   const waits: { readonly delayMs: number; readonly fn: () => void; isCanceled: boolean }[] = [];
@@ -33,4 +34,25 @@ test("setLongTimeout splits a delay beyond Node's timer limit into several timer
   waits[3]?.fn();
   endless.cancel();
   assert.equal(waits[4]?.isCanceled, true);
+});
+
+class ObservedTime extends ManualTime {
+  get refs(): boolean[] {
+    return this.timers.map(({ keepsProcessAlive }) => keepsProcessAlive);
+  }
+}
+
+test("a long or extended timer keeps the process alive unless it was unref'd at its start", () => {
+  for (const isRef of [true, false]) {
+    const time = new ObservedTime();
+    let timeoutMs = 1;
+    const timers = [
+      setLongTimeout(time.stack, Infinity, assert.fail),
+      atExtendableDeadline(time.stack, () => timeoutMs, assert.fail),
+    ];
+    if (!isRef) for (const timer of timers) timer.unref();
+    timeoutMs = Infinity;
+    time.advance(2 ** 33);
+    assert.deepEqual(time.refs, [isRef, isRef]);
+  }
 });

@@ -9,10 +9,12 @@ const TIMER_MAX_MS: number = 2 ** 31 - 1;
 /** Calls `fn` after `delayMs`, however long. Infinity never fires. */
 export function setLongTimeout(stack: NetworkStack, delayMs: number, fn: () => void): StackTimer {
   if (delayMs <= TIMER_MAX_MS) return stack.after(delayMs, fn);
-  let timer = stack.after(TIMER_MAX_MS, () => {
-    timer = setLongTimeout(stack, delayMs - TIMER_MAX_MS, fn);
-  });
-  return { cancel: () => timer.cancel(), unref: () => timer.unref() };
+  const chain: TimerChain = new TimerChain(
+    stack.after(TIMER_MAX_MS, () =>
+      chain.continueWith(setLongTimeout(stack, delayMs - TIMER_MAX_MS, fn)),
+    ),
+  );
+  return chain;
 }
 
 /**
@@ -33,9 +35,35 @@ export function atExtendableDeadline(
   fn: () => void,
 ): StackTimer {
   const firstMs = timeoutMs();
-  let timer = setLongTimeout(stack, firstMs, () => {
-    if (timeoutMs() > firstMs) timer = atDeadline(stack, timeoutMs() - firstMs, fn);
-    else stack.soon(() => stack.soon(fn));
-  });
-  return { cancel: () => timer.cancel(), unref: () => timer.unref() };
+  const chain: TimerChain = new TimerChain(
+    setLongTimeout(stack, firstMs, () => {
+      if (timeoutMs() > firstMs) chain.continueWith(atDeadline(stack, timeoutMs() - firstMs, fn));
+      else stack.soon(() => stack.soon(fn));
+    }),
+  );
+  return chain;
+}
+
+/** Consecutive timers that act as one. */
+class TimerChain implements StackTimer {
+  #current: StackTimer;
+  #isUnref = false;
+
+  constructor(first: StackTimer) {
+    this.#current = first;
+  }
+
+  continueWith(next: StackTimer): void {
+    this.#current = next;
+    if (this.#isUnref) next.unref();
+  }
+
+  cancel(): void {
+    this.#current.cancel();
+  }
+
+  unref(): void {
+    this.#isUnref = true;
+    this.#current.unref();
+  }
 }
