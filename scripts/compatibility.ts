@@ -94,21 +94,6 @@ test("on a machine with Node.js 20 the command downloads its own once, and leave
   assert.ok(again.includes(`Node.js ${process.version}`), again);
 });
 
-test("the command and the daemon run on the machine's Node.js 24", async () => {
-  const quorate = (...args: readonly string[]): Promise<string> =>
-    assertSucceeds(["node_modules/.bin/quorate", ...args], node("least"));
-  assert.match(await quorate("version"), /Node\.js v24\.0\.0/u);
-  try {
-    await quorate("up", "--base-port", "20900");
-    await quorate("put", "hello", "world");
-    await quorate("kill", "leader", "--wait");
-    assert.equal(await quorate("get", "hello"), "world\n");
-    await quorate("dash", "--once");
-  } finally {
-    await quorate("down", "--purge", "-y");
-  }
-});
-
 for (const [name, runtime] of Object.entries(RUNTIMES)) {
   test(`the client works on ${name}, from import and require`, async () => {
     for (const file of [asModule, asScript]) {

@@ -29,6 +29,7 @@ jobs:
           - long
           - manual
           - package
+          - runtimes
           - deploy
           - archive
           - monitoring

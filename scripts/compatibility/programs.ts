@@ -132,3 +132,10 @@ startCluster({ size: 1 }).then(async (cluster) => {
   console.log("ok");
 });
 `;
+
+/** A state machine in TypeScript, for `--app`. */
+export const COUNTER: string = `import { defineApplication } from "quorate/client";
+export default defineApplication({ total: 0 })
+  .command("add", (value: unknown): number => Number(value), (state, amount) => (state.total += amount))
+  .query("total", ({ total }) => total);
+`;

@@ -39,16 +39,30 @@ export function tool(name: string): string {
 }
 
 export function node(which: keyof typeof NODES): string {
-  return join(TOOLS_CACHE, "nodes/node_modules", which, "bin/node");
+  return nodePath(NODES[which]);
 }
 
 /** @throws If npm cannot install them. */
 export function installTools(): void {
+  install(join(TOOLS_CACHE, "tools"), TOOLS);
+  for (const version of Object.values(NODES)) installNode(version);
+}
+
+/** Installs a release of Node.js from npm, unless it is there already. Returns its program. */
+export function installNode(version: string): string {
   const platform = `${process.platform}-${process.arch}`;
   const name = platform === "darwin-arm64" ? `node-bin-${platform}` : `node-${platform}`;
-  const aliases = Object.entries(NODES).map(([as, version]) => [as, `npm:${name}@${version}`]);
-  install(join(TOOLS_CACHE, "tools"), TOOLS);
-  install(join(TOOLS_CACHE, "nodes"), Object.fromEntries(aliases) as object, "--no-bin-links");
+  install(
+    join(TOOLS_CACHE, version),
+    { node: `npm:${name}@${version}` },
+    "--no-bin-links",
+    "--prefer-offline",
+  );
+  return nodePath(version);
+}
+
+function nodePath(version: string): string {
+  return join(TOOLS_CACHE, version, "node_modules/node/bin/node");
 }
 
 function install(folder: string, dependencies: object, ...flags: readonly string[]): void {
@@ -74,8 +88,20 @@ export class Project {
   }
 
   write(name: string, text: string): string {
-    writeFileSync(join(this.folder, name), text);
+    writeFileSync(join(this.folder, name), text, { mode: 0o600 });
     return name;
+  }
+
+  /** The variables of a machine whose `node` is `machineNode`. */
+  environment(machineNode: string): Record<string, string> {
+    return {
+      PATH: `${dirname(machineNode)}${delimiter}${process.env["PATH"]}`,
+      XDG_CACHE_HOME: join(this.folder, ".cache"),
+      XDG_STATE_HOME: join(this.folder, ".state"),
+      NO_COLOR: "1",
+      DENO_NO_UPDATE_CHECK: "1",
+      DO_NOT_TRACK: "1",
+    };
   }
 
   /** Runs a command on a machine whose `node` is `machineNode`; resolves to its code and output. */
@@ -84,15 +110,7 @@ export class Project {
     machineNode: string = process.execPath,
     inherited: NodeJS.ProcessEnv = process.env,
   ): Promise<{ code: unknown; output: string }> {
-    const env = {
-      ...inherited,
-      PATH: `${dirname(machineNode)}${delimiter}${process.env["PATH"]}`,
-      XDG_CACHE_HOME: join(this.folder, ".cache"),
-      XDG_STATE_HOME: join(this.folder, ".state"),
-      NO_COLOR: "1",
-      DENO_NO_UPDATE_CHECK: "1",
-      DO_NOT_TRACK: "1",
-    };
+    const env = { ...inherited, ...this.environment(machineNode) };
     return new Promise((resolve) => {
       execFile(program, args, { cwd: this.folder, env, timeout: 300_000 }, (error, out, errors) =>
         resolve({ code: error === null ? 0 : (error.code ?? error.signal), output: out + errors }),

@@ -13,7 +13,7 @@ export interface Proof {
   readonly name: string;
   readonly description: string;
   readonly whole: Run;
-  /** A shorter run, selected by `seed`. Absent if the proof needs an idle machine, or downloads. */
+  /** A shorter run, selected by `seed`. Absent if the proof needs an idle machine, or large downloads. */
   readonly part?: (seed: string) => Run;
   /** Whether the shorter run leaves cores idle, so that the simulator can run at the same time. */
   readonly isPartLight?: boolean;
@@ -138,6 +138,13 @@ export const PROOFS: readonly Proof[] = [
     description:
       "the installed packages work on Node.js 20, Bun and Deno, in Jest and Vitest, and bundled",
     whole: { minutes: 3, command: ["compatibility.ts"] },
+  },
+  {
+    name: "runtimes",
+    description:
+      "the installed package runs clusters on the oldest and newest release of each major Node.js",
+    whole: { minutes: 4, command: ["runtimes.ts"] },
+    part: () => ({ minutes: 0.7, command: ["runtimes.ts", "oldest"] }),
   },
   {
     name: "deploy",

@@ -27,6 +27,8 @@ export interface DaemonOptions {
   readonly flags: readonly string[];
   /** Put before the program's own command line, e.g. strace and its flags. */
   readonly commandPrefix?: readonly string[] | undefined;
+  /** What runs the program. Default: the Node.js of this process. */
+  readonly interpreter?: string;
   /** Default: the current build of `quorated`. */
   readonly program?: string | undefined;
   readonly environment?: Readonly<Record<string, string>> | undefined;
@@ -86,7 +88,7 @@ export class Daemon extends ChildDaemon {
     const logFd = openSync(this.#options.logFile, "a");
     const command = [
       ...(this.#options.commandPrefix ?? []),
-      process.execPath,
+      this.#options.interpreter ?? process.execPath,
       program ?? this.#options.program ?? QUORATED,
       `--name=${this.id}`,
       `--data-dir=${this.dataDirectory}`,
