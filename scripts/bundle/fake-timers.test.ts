@@ -1,13 +1,16 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { test } from "node:test";
+import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { GENEROUS_MS } from "@quorate/testkit/eventually";
 import { freePorts } from "@quorate/testkit/free-ports";
 
+const SINON = fileURLToPath(import.meta.resolve("@sinonjs/fake-timers"));
+
 /** Runs `body` with the built libraries, in its own process because Sinon changes Node's modules. */
 async function outputOf(body: string): Promise<string> {
-  const program = `const { install } = require("@sinonjs/fake-timers");
+  const program = `const { install } = require(${JSON.stringify(SINON)});
     const { QuorateClient } = require("../../dist/client.cjs");
     const { startCluster } = require("../../dist/node.cjs");
     (async () => { ${body} })();`;
