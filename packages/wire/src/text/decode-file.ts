@@ -76,6 +76,8 @@ class ChunkDecoder {
   /** The first bytes, buffered until there are enough to detect the encoding. */
   #prefix: Uint8Array | null = new Uint8Array(0);
   #decoder: TextDecoder = new TextDecoder();
+  /** Gets each chunk after `#decoder`, so it can replay one that fails from the same state. */
+  #replayDecoder: TextDecoder = new TextDecoder();
   #lineNumber = 1;
   #endsInCarriageReturn = false;
 
@@ -100,6 +102,7 @@ class ChunkDecoder {
   #decodePrefix(prefix: Uint8Array, stream: boolean): string {
     this.#prefix = null;
     this.#decoder = new TextDecoder(detectEncoding(prefix), { fatal: true });
+    this.#replayDecoder = new TextDecoder(this.#decoder.encoding, { fatal: true });
     return this.#decode(prefix, stream);
   }
 
@@ -107,17 +110,27 @@ class ChunkDecoder {
   #decode(bytes: Uint8Array, stream: boolean): string {
     try {
       const text = this.#decoder.decode(bytes, { stream });
+      this.#replayDecoder.decode(bytes, { stream });
       this.#lineNumber += this.#countLineEnds(text);
       if (text !== "") this.#endsInCarriageReturn = text.endsWith("\r");
       return text;
     } catch (cause) {
       if (!(cause instanceof TypeError)) throw cause;
-      const [validText = ""] = new TextDecoder(this.#decoder.encoding)
-        .decode(bytes)
-        .split("\ufffd", 1);
-      const line = this.#lineNumber + this.#countLineEnds(validText);
+      const line = this.#lineNumber + this.#countLineEnds(this.#textBeforeError(bytes));
       throw new EncodingError(`line ${line} is not UTF-8 text: save the file as UTF-8`, { cause });
     }
+  }
+
+  #textBeforeError(bytes: Uint8Array): string {
+    let text = "";
+    try {
+      for (const byte of bytes) {
+        text += this.#replayDecoder.decode(Uint8Array.of(byte), { stream: true });
+      }
+    } catch {
+      // This is the invalid byte.
+    }
+    return text;
   }
 
   #countLineEnds(text: string): number {

@@ -115,3 +115,11 @@ test("decodeLines: splits only at CR and LF, with the same result for any chunki
     }
   }
 });
+
+test("decodeLines: names the invalid line after a split character or a literal U+FFFD", async () => {
+  const bytes = Buffer.concat([Buffer.from("abc€\n\ufffd\r\n€\n"), Buffer.of(0xff, 0x0a)]);
+  for (let at = 0; at <= bytes.length; at++) {
+    const chunks = Readable.from([bytes.subarray(0, at), bytes.subarray(at)]);
+    await assert.rejects(Readable.from(decodeLines(chunks)).toArray(), /line 4 /u);
+  }
+});
