@@ -12,7 +12,7 @@ const LEASE_ID = /^(?:0x)?0*(?<id>[1-9a-f][\da-f]{0,15})$/u;
 /** Parses a TTL into ms: either seconds, as in etcdctl, or a duration with a unit. */
 export function leaseTtlArgument(text: string): number {
   const seconds = parseWholeNumber(text);
-  const ttlMs = seconds === null ? parseDuration(text) : seconds * 1_000;
+  const ttlMs = seconds === null ? parseDuration(text, Infinity) : seconds * 1_000;
   if (ttlMs !== null && ttlMs > 0 && Number.isSafeInteger(Math.ceil(ttlMs))) {
     return Math.ceil(ttlMs);
   }

@@ -187,7 +187,9 @@ function parseCondition(line: string): Compare {
   } = CONDITION_PATTERN.exec(line)?.groups ?? {};
   const keyBytes = decodeGoString(key);
   const operand = quoted === undefined ? Buffer.from(bare ?? "") : decodeGoString(quoted);
-  const field = COMPARE_FIELD_BY_NAME[target];
+  const field = Object.hasOwn(COMPARE_FIELD_BY_NAME, target)
+    ? COMPARE_FIELD_BY_NAME[target]
+    : undefined;
   if (operator === undefined || field === undefined || keyBytes === null || operand === null) {
     throw new CommandError("usage", 'expected a condition, such as mod("key") > "0"', {
       why: [

@@ -7,8 +7,9 @@ const UNITS_MS: Readonly<Record<string, number>> = {
   m: 60_000,
   min: 60_000,
   h: 3_600_000,
+  d: 86_400_000,
 };
-const PART = /(?<count>\d+(?:_\d+)*(?:[.,]\d+)?) ?(?<unit>ms|sec|s|min|m|h)(?: |$|(?=\d))/uy;
+const PART = /(?<count>\d+(?:_\d+)*(?:[.,]\d+)?) ?(?<unit>ms|sec|s|min|m|h|d)(?: |$|(?=\d))/uy;
 
 /**
  * Matches counts such as `1,500`, which are rejected because they mean 1.5 in some locales and 1500
@@ -19,10 +20,10 @@ const AMBIGUOUS = /^0*[1-9]\d*,\d{3}$/u;
 const DURATION_MAX_MS = 24 * 3_600_000;
 
 /**
- * Parses a duration of at most 24h into ms: `500ms`, `1.5m`, `1,5 s`, `3 min 2 s`. Accepts the
+ * Parses a duration of at most `maxMs` into ms: `500ms`, `1.5m`, `1,5 s`, `3 min 2 s`. Accepts the
  * output of {@link formatDuration}. Returns null if the text is invalid or ambiguous.
  */
-export function parseDuration(text: string): number | null {
+export function parseDuration(text: string, maxMs: number = DURATION_MAX_MS): number | null {
   const plain = plainSpelling(text).toLowerCase().replace(/^\+/u, "");
   let durationMs = 0;
   let lastUnitMs = Infinity;
@@ -35,7 +36,7 @@ export function parseDuration(text: string): number | null {
     lastUnitMs = unitMs;
     durationMs += Number(count.replaceAll("_", "").replace(",", ".")) * unitMs;
   }
-  return plain !== "" && durationMs <= DURATION_MAX_MS ? durationMs : null;
+  return plain !== "" && durationMs <= maxMs ? durationMs : null;
 }
 
 /** Formats a duration: `0.4 ms`, `83 ms`, `1.2 s`, `3 min 2 s`, `2 h 5 min`. */

@@ -56,6 +56,7 @@ test("txn input may omit the conditions and the failure branch", async () => {
 test("a syntax error in txn input is reported with its line number", async () => {
   const mistakes = [
     ['mod("a") ~ "1"', /line 1: expected a condition/u],
+    ['constructor("a") = "1"', /line 1: expected a condition/u],
     ['mod("a") > "x"', /line 1: .*"x" is not a whole number/u],
     ["\nput a", /line 2: the value is missing/u],
     ["\nget a\nputt a b", /line 3: unknown command 'putt'/u],

@@ -57,12 +57,17 @@ test("the txn, lease, watch, lock and elect commands work against a real node", 
         await quorate.succeed("lease", "timetolive", id, "--keys"),
         /granted with TTL\(60s\), remaining\(\d+s\), attached keys\(\[leased\]\)\n$/u,
       );
+      for (const flags of [[], ["--consistency", "stale"]]) {
+        const json = await quorate.succeed("get", "leased", "-o", "json", ...flags);
+        assert.equal((JSON.parse(json) as { lease: unknown }).lease, id);
+      }
       const kept = `lease ${id} keepalived with TTL(60)\n`;
       assert.equal(await quorate.succeed("lease", "keep-alive", id, "--once"), kept);
       assert.equal(await quorate.succeed("lease", "list"), `found 1 leases\n${id}\n`);
       assert.equal(await quorate.succeed("lease", "revoke", id), `lease ${id} revoked\n`);
       assert.equal(await quorate.succeed("lease", "ttl", id), `lease ${id} already expired\n`);
       await quorate.fail(3, "lease", "keep-alive", id, "--once");
+      await quorate.fail(3, "lease", "keep-alive", id);
       await quorate.fail(3, "get", "leased");
     },
   );
@@ -70,7 +75,7 @@ test("the txn, lease, watch, lock and elect commands work against a real node", 
   await context.test(
     "lease keep-alive: the renewal timer does not overflow for a 100-day lease",
     async () => {
-      const [, id = ""] = (await quorate.succeed("lease", "grant", "8640000")).split(" ");
+      const [, id = ""] = (await quorate.succeed("lease", "grant", "99d24h")).split(" ");
       const child = quorate.spawn(["lease", "keep-alive", id]);
       const lines = linesOf(child);
       await nextLine(lines);

@@ -1,10 +1,12 @@
 import type { KeyValue, ReadConsistency } from "@quorate/wire";
-import type {
-  Keys,
-  ListResult,
-  QuorateClient,
-  SelectOptions,
-  StoredRecord,
+import {
+  type Keys,
+  type LeaseId,
+  type ListResult,
+  type QuorateClient,
+  RequestError,
+  type SelectOptions,
+  type StoredRecord,
 } from "@quorate/client/lib";
 import { textOfBytes, visibleLines } from "@quorate/wire/text";
 import { InvalidArgumentError, Option } from "commander";
@@ -127,7 +129,7 @@ interface ReadSettings {
 }
 
 interface KeyReadResult {
-  readonly found: KeyValue | null;
+  readonly found: (KeyValue & { readonly lease?: LeaseId | null }) | null;
   readonly revision: number;
   readonly appliedIndex: number | null;
   readonly ageMs: number;
@@ -143,6 +145,27 @@ async function readKey(
   return { found: kvs[0] ?? null, revision, appliedIndex: null, ageMs };
 }
 
+/** The reply to a get lacks the lease, so this reads it separately, at the same revision. */
+async function readKeyWithLease(
+  client: QuorateClient,
+  key: Uint8Array,
+  settings: ReadSettings,
+): Promise<KeyReadResult> {
+  const result = await readKey(client, key, settings);
+  const { found, revision } = result;
+  if (found === null || found.lease !== undefined) return result;
+  try {
+    const { kvs } = await client.list(key, { ...settings.freshness, revision, keysOnly: true });
+    return { ...result, found: { ...found, lease: kvs[0]?.lease ?? null } };
+  } catch (error) {
+    if (!(error instanceof RequestError)) throw error;
+    if (error.code === "compacted") return readKeyWithLease(client, key, settings);
+    // A cluster that is too old for range reads has no leases either.
+    if (error.code === "notUpgraded") return result;
+    throw error;
+  }
+}
+
 async function getKey(
   context: CommandContext,
   key: Uint8Array,
@@ -150,14 +173,15 @@ async function getKey(
 ): Promise<void> {
   const { valueOnly, freshness } = settings;
   const { consistency } = freshness;
+  const { printer } = context;
+  const printsJson = printer.format === "json" && !valueOnly;
   const { found, revision, appliedIndex, ageMs } = await sendRequest(
     context,
     { isWrite: false },
-    (client) => readKey(client, key, settings),
+    (client) => (printsJson ? readKeyWithLease : readKey)(client, key, settings),
   );
   if (found === null) throw keyNotFoundError(key, revision, consistency === "stale" ? ageMs : null);
-  const { printer } = context;
-  if (printer.format !== "json" || valueOnly) {
+  if (!printsJson) {
     const printsRawBytes = valueOnly || !printer.isTerminal;
     if (printer.isHex) printer.bytes(hexText(found.value));
     else printer.bytes(printsRawBytes ? found.value : escapeForTerminal(found.value));
@@ -173,6 +197,7 @@ async function getKey(
     createRevision: jsonCount(found.createRevision),
     modRevision: jsonCount(found.modRevision),
     version: jsonCount(found.version),
+    lease: found.lease ?? null,
     revision: jsonCount(revision),
     appliedIndex: jsonCount(appliedIndex),
     consistency,

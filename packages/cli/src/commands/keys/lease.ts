@@ -67,6 +67,7 @@ async function keepAlive(
     }
     printer.line(`lease ${id} expired or revoked.`);
     await printer.printJsonLine("LeaseKeepAlive", { id, ttlMs });
+    throw leaseNotFoundError(id);
   });
 }
 
@@ -156,7 +157,7 @@ export function addLeaseCommand({ program, runAction }: CommandLine): void {
   lease
     .command("grant")
     .summary("create a lease")
-    .argument("<ttl>", "seconds, or a duration: 60, 1.5m", leaseTtlArgument)
+    .argument("<ttl>", "seconds, or a duration: 60, 1.5m, 48h, 7d", leaseTtlArgument)
     .action((ttlMs: number) => runAction((context) => grant(context, ttlMs)));
   addSubcommandWithLeaseId("keep-alive", "renew a lease repeatedly, until Ctrl-C")
     .option("--once", "renew once and exit", false)

@@ -169,7 +169,7 @@ async function benchFailover(context: CommandContext, flags: FailoverFlags): Pro
   const progress = new ProgressLine(context.stderr, context.options.quiet);
   progress.show(() => `${faultKind}, ${victim}: ${writeStalls.count} of ${rounds} rounds`);
   const signal = context.interrupts.enableGracefulStop();
-  const keys = new BenchKeys(prefix, prefix.length + 1, 1);
+  const keys = new BenchKeys(prefix, Buffer.byteLength(prefix) + 1, 1);
   const plan = { rounds, kind: faultKind, victim, key: keys.keyAt(0), signal } as const;
   await withKeyCleanup(context, targetOf(cluster), keys, async () => {
     try {
