@@ -22,6 +22,7 @@ import {
 } from "./global-options.ts";
 import { commandNamed, similarCommands } from "./command-names.ts";
 import { helpFormat } from "./help-format.ts";
+import { flagsTakenFromJob } from "./taken-flags.ts";
 import { jsonDocument } from "../output/json.ts";
 import { remedyLines } from "../shell/pasted-steps.ts";
 
@@ -170,6 +171,12 @@ export async function runCommandLine(
     .configureHelp(helpFormat());
   addGlobalOptions(program);
   await addCommands(commandLine, args);
+  // Warn before parsing, which a flag such as -h or -V ends.
+  for (const flag of flagsTakenFromJob(program, args)) {
+    processContext.stderr.write(
+      `warning: ${flag} goes to quorate, not to your command; to pass it on, put -- before the command\n`,
+    );
+  }
   try {
     await program.parseAsync(rewriteRecordOutputFlag(args, isCommand), { from: "user" });
     return exitCode;

@@ -7,12 +7,6 @@ import { readdirSync, readFileSync } from "node:fs";
 import { CommandError } from "../shell/errors.ts";
 import type { Environment } from "../shell/environment.ts";
 
-/**
- * Common signals that are forwarded to the child command. Unhandled, they would kill this process
- * and leave the child running. A child of `quorate lock`, for example, would then run without its
- * lock.
- */
-const RELAYED_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGUSR2", "SIGALRM"] as const;
 const TERMINAL_SIGNALS: ReadonlySet<string> = new Set(["SIGINT", "SIGQUIT"]);
 
 /** Interval between checks for whether the processes have exited. */
@@ -88,12 +82,34 @@ export class ChildCommand {
     }
   }
 
+  /** Passes on a signal that this process received, unless the terminal sent it to both. */
+  forward(name: NodeJS.Signals): void {
+    const isFromTerminal =
+      TERMINAL_SIGNALS.has(name) &&
+      !this.#isDetached &&
+      listProcesses().some(({ pid, isInForeground }) => pid === process.pid && isInForeground);
+    if (!isFromTerminal) this.signal(name);
+  }
+
+  /** Waits until the command and its descendants have exited, or for at most `timeoutMs`. */
+  async waitForAll(timeoutMs: number, signal?: AbortSignal): Promise<void> {
+    const endMs = performance.now() + timeoutMs;
+    while (this.isAnyRunning() && performance.now() < endMs) {
+      if (signal?.aborted === true) return;
+      await sleep(POLL_INTERVAL_MS);
+    }
+  }
+
   /** Sends SIGTERM to the command and its descendants, then SIGKILL to any left after `graceMs`. */
   async terminate(graceMs: number): Promise<void> {
-    const killAtMs = performance.now() + graceMs;
     this.signal("SIGTERM");
-    while (this.#isAnyRunning() && performance.now() < killAtMs) await sleep(POLL_INTERVAL_MS);
-    for (let round = 0; round < KILL_ROUNDS && this.#isAnyRunning(); round++) {
+    await this.killAfter(graceMs);
+  }
+
+  /** Sends SIGKILL to whatever is left of the command and its descendants after `graceMs`. */
+  async killAfter(graceMs: number): Promise<void> {
+    await this.waitForAll(graceMs);
+    for (let round = 0; round < KILL_ROUNDS && this.isAnyRunning(); round++) {
       this.signal("SIGKILL");
       await sleep(POLL_INTERVAL_MS);
     }
@@ -104,7 +120,7 @@ export class ChildCommand {
     return this.#child.exitCode !== null || this.#child.signalCode !== null;
   }
 
-  #isAnyRunning(): boolean {
+  isAnyRunning(): boolean {
     const hasEnded = this.#hasEnded();
     return (this.#tree?.listRunning(hasEnded).length ?? 0) > 0 || !hasEnded;
   }
@@ -118,7 +134,8 @@ function sendSignal(pid: number, name: NodeJS.Signals): void {
   }
 }
 
-function exitCode(code: unknown, signal: unknown): number {
+/** The exit code as a shell reports it. */
+export function exitCode(code: unknown, signal: unknown): number {
   if (typeof code === "number") return code;
   return 128 + (constants.signals[signal as NodeJS.Signals] ?? 0);
 }
@@ -132,37 +149,14 @@ function toStartError(file: string, error: unknown): unknown {
   });
 }
 
-/**
- * Catches signals and forwards them to a child command. This process is not killed by them, and can
- * wait for the command to exit.
- */
-export class SignalRelay {
-  readonly #listeners: readonly (readonly [NodeJS.Signals, () => void])[];
-
-  /**
-   * SIGINT and SIGQUIT are forwarded only if `isDetached`. Otherwise the command already gets them
-   * from the terminal.
-   */
-  constructor(
-    forward: (signal: NodeJS.Signals) => void,
-    { isDetached }: { readonly isDetached: boolean },
-  ) {
-    this.#listeners = RELAYED_SIGNALS.map((signal) => {
-      const isFromTerminal = TERMINAL_SIGNALS.has(signal) && !isDetached;
-      return [signal, () => (isFromTerminal ? undefined : forward(signal))];
-    });
-    for (const [signal, listener] of this.#listeners) process.on(signal, listener);
-  }
-
-  end(): void {
-    for (const [signal, listener] of this.#listeners) process.off(signal, listener);
-  }
-}
-
 interface RunningProcess {
   readonly pid: number;
   readonly parentPid: number;
   readonly groupId: number;
+  /** Null where there is no /proc. */
+  readonly sessionId: number | null;
+  /** Whether it gets the signals that are typed on its terminal. */
+  readonly isInForeground: boolean;
   /** Distinguishes the process from a later one with the same pid. */
   readonly startTime: string;
 }
@@ -192,16 +186,16 @@ class ProcessTree {
    * now belong to an unrelated process.
    */
   listRunning(hasEnded: boolean): RunningProcess[] {
-    const processes =
-      process.platform === "linux" ? listProcessesFromProc() : listProcessesWithPs();
-    const ownGroupId = processes.find(({ pid }) => pid === process.pid)?.groupId;
+    const processes = listProcesses();
+    const ownSessionId = processes.find(({ pid }) => pid === process.pid)?.sessionId;
     const tree = new Set(
       processes.filter(
-        ({ pid, groupId, startTime }) =>
+        ({ pid, groupId, sessionId, startTime }) =>
           (pid === this.#pid && !hasEnded) ||
           groupId === this.#pid ||
+          sessionId === this.#pid ||
           this.#startTimeByPid.get(pid) === startTime ||
-          (groupId === ownGroupId && this.#hasIdentifyingVariable(pid)),
+          (sessionId === ownSessionId && this.#hasIdentifyingVariable(pid)),
       ),
     );
     const children = Map.groupBy(processes, ({ parentPid }) => parentPid);
@@ -226,6 +220,10 @@ function readProcFile(pid: number, file: string): string {
   return tryOrDefault(() => readFileSync(`/proc/${pid}/${file}`, "utf8"), "");
 }
 
+function listProcesses(): RunningProcess[] {
+  return process.platform === "linux" ? listProcessesFromProc() : listProcessesWithPs();
+}
+
 function listProcessesFromProc(): RunningProcess[] {
   const pids = tryOrDefault(() => readdirSync("/proc"), [])
     .map(Number)
@@ -235,7 +233,11 @@ function listProcessesFromProc(): RunningProcess[] {
     // The program's name is in parentheses, and may itself contain spaces and parentheses. So count
     // the fields from the last ")".
     const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
-    return parseIfRunning(pid, fields, fields[19] ?? "");
+    return parseIfRunning(pid, fields, {
+      startTime: fields[19] ?? "",
+      sessionId: Number(fields[3]),
+      isInForeground: fields[5] === fields[2],
+    });
   });
 }
 
@@ -246,17 +248,21 @@ function listProcessesWithPs(): RunningProcess[] {
   const text = tryOrDefault(() => execFileSync("ps", args, { encoding: "utf8", env }), "");
   return text.split("\n").flatMap((line) => {
     const [pid, ...fields] = line.trim().split(/\s+/u);
-    return parseIfRunning(Number(pid), fields, fields.slice(3).join(" "));
+    return parseIfRunning(Number(pid), fields, {
+      startTime: fields.slice(3).join(" "),
+      sessionId: null,
+      isInForeground: fields[0]?.includes("+") === true,
+    });
   });
 }
 
 function parseIfRunning(
   pid: number,
   [state = "", parent, group]: readonly string[],
-  startTime: string,
+  details: Pick<RunningProcess, "startTime" | "sessionId" | "isInForeground">,
 ): RunningProcess[] {
-  if (startTime === "" || /^[XZ]/u.test(state)) return [];
-  return [{ pid, parentPid: Number(parent), groupId: Number(group), startTime }];
+  if (details.startTime === "" || /^[XZ]/u.test(state)) return [];
+  return [{ pid, parentPid: Number(parent), groupId: Number(group), ...details }];
 }
 
 function tryOrDefault<T>(read: () => T, fallback: T): T {

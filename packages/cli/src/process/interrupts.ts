@@ -4,11 +4,29 @@ import { exitCodeOf } from "../shell/exit-codes.ts";
 
 const REASONS = { SIGINT: "interrupted", SIGTERM: "terminated" } as const;
 
+let interceptions = 0;
+
+/** Until the result is disposed, these signals go to `listener` and do not interrupt the command. */
+export function interceptSignals(
+  signals: readonly NodeJS.Signals[],
+  listener: (signal: NodeJS.Signals) => void,
+): Disposable {
+  interceptions += 1;
+  for (const signal of signals) process.on(signal, listener);
+  return {
+    [Symbol.dispose]: () => {
+      interceptions -= 1;
+      for (const signal of signals) process.off(signal, listener);
+    },
+  };
+}
+
 /** Handles Ctrl-C and SIGTERM on behalf of the running command. */
 export function installInterrupts(): Interrupts {
   const controller = new AbortController();
   let commandHandlesAbort = false;
   const onSignal = (signal: "SIGINT" | "SIGTERM"): void => {
+    if (interceptions > 0) return;
     if (!commandHandlesAbort || controller.signal.aborted) {
       process.exit(exitCodeOf(REASONS[signal]));
     }

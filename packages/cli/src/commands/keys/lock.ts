@@ -4,7 +4,7 @@ import { type Lock, type QuorateClient, RequestError } from "@quorate/client/lib
 import { textOfBytes } from "@quorate/wire/text";
 import { Option } from "commander";
 
-import { ChildCommand, SignalRelay } from "../../process/child-command.ts";
+import { GRACE_DEFAULT_MS, runJob } from "../../process/job.ts";
 import { type CommandLine, durationArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
@@ -23,6 +23,7 @@ Waiters acquire the lock in the order of their arrival. Once the cluster has rep
 outlasts any outage, whatever --timeout says. The exit code is the command's.
 The command receives the holder's key in QUORATE_LOCK_KEY and a fencing token in QUORATE_LOCK_TOKEN
 (also as etcdctl's ETCD_LOCK_KEY and ETCD_LOCK_REV). The token increases with each holder.
+Signals are forwarded to the command and its descendants, and the lock is held until they end.
 If the lock is lost, the command and its descendants get SIGTERM, then SIGKILL after --grace.
 Another client may hold the lock by then, so pass the token to the protected resource, and have it
 reject any token lower than the highest it has seen.
@@ -30,7 +31,7 @@ reject any token lower than the highest it has seen.
 
 interface LockFlags {
   readonly ttl: number | null;
-  readonly grace: number;
+  readonly grace: number | null;
 }
 
 async function lock(
@@ -123,8 +124,8 @@ function lostError(subject: string, lostSignal: AbortSignal): CommandError {
 interface RunOptions {
   /** How the error message refers to the lock if the lock is lost, such as `the lock "reports"`. */
   readonly lockDescription: string;
-  /** The time in ms between SIGTERM and SIGKILL if the lock is lost. */
-  readonly grace: number;
+  /** The time in ms between SIGTERM and SIGKILL; null: not given. */
+  readonly grace: number | null;
   readonly interrupted: AbortSignal;
 }
 
@@ -145,36 +146,22 @@ async function runWithLock(
     ETCD_LOCK_KEY: key,
     ETCD_LOCK_REV: token,
   };
-  // Start relaying signals before starting the child, because the child is already running before
-  // `start` resolves.
-  const started = Promise.withResolvers<ChildCommand>();
-  const forward = (signal: NodeJS.Signals): void =>
-    void started.promise.then((child) => child.signal(signal));
-  const relay = new SignalRelay(forward, { isDetached });
-  try {
-    /**
-     * The child's descendants inherit this environment variable, so they can be found by it and
-     * terminated.
-     */
-    const identifyingVariable = `QUORATE_LOCK_KEY=${key}`;
-    const child = await ChildCommand.start(commandArgs, {
-      environment,
-      input: null,
-      isDetached,
-      identifyingVariable,
-    });
-    started.resolve(child);
-    context.interrupts.removeHandlers();
-    // Forward an interrupt that arrived while the child was starting.
-    if (interrupted.aborted) child.signal("SIGTERM");
-    const lostSignal = heldLock.signal;
-    if (!lostSignal.aborted) await Promise.race([child.ended, once(lostSignal, "abort")]);
-    if (!heldLock.signal.aborted) return await child.ended;
-    await child.terminate(grace);
-    throw lostError(lockDescription, lostSignal);
-  } finally {
-    relay.end();
-  }
+  interrupted.throwIfAborted();
+  const { code } = await runJob(commandArgs, {
+    environment,
+    input: null,
+    isDetached,
+    graceMs: grace ?? GRACE_DEFAULT_MS,
+    // While the lock is held, a slow shutdown harms nobody, so only the user may limit it.
+    stopSignals: grace === null ? [] : ["SIGTERM"],
+    signal: heldLock.signal,
+    onBackgroundProcesses: () =>
+      context.printer.error(
+        "warning: the command left background processes, which run on without the lock\n",
+      ),
+  });
+  if (heldLock.signal.aborted) throw lostError(lockDescription, heldLock.signal);
+  return code;
 }
 
 export function addLockCommand({ program, runAction }: CommandLine): void {
@@ -186,12 +173,14 @@ export function addLockCommand({ program, runAction }: CommandLine): void {
     .argument("[command...]", "command to run while the lock is held, after --")
     .addOption(holderTtlOption())
     .addOption(
-      new Option("--grace <duration>", "time between SIGTERM and SIGKILL if the lock is lost")
-        .default(5_000, "5s")
+      new Option("--grace <duration>", "time between SIGTERM and SIGKILL")
+        .default(null, "5s")
         .argParser(durationArgument),
     )
     .addHelpText("after", EXAMPLES)
-    .action((name: string, commandArgs: string[], flags: LockFlags) =>
-      runAction((context) => lock(context, name, commandArgs, flags)),
-    );
+    .action((name: string, words: string[], flags: LockFlags) => {
+      // In `lock -- NAME -- COMMAND`, the parser removes only the first --.
+      const commandArgs = words[0] === "--" ? words.slice(1) : words;
+      return runAction((context) => lock(context, name, commandArgs, flags));
+    });
 }

@@ -1,8 +1,9 @@
 import { isUtf8 } from "node:buffer";
+import { setImmediate as nextTurn } from "node:timers/promises";
 
 import type { KeyEvent, QuorateClient } from "@quorate/client/lib";
 
-import { ChildCommand } from "../../process/child-command.ts";
+import { FORWARDED_SIGNALS, GRACE_DEFAULT_MS, runJob } from "../../process/job.ts";
 import { type CommandLine, wholeNumberArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { createAccessDeniedReporter } from "../../keys/denial-notice.ts";
@@ -22,14 +23,15 @@ Examples:
   quorate watch config                          print new changes until Ctrl-C
   quorate watch users/ --prefix --rev 12        start at revision 12
   quorate watch users/ --prefix -o json | jq .kv.key
-  quorate watch config -- sh -c 'cat > config.json && reload'
+  quorate watch config -- sh -c 'case $ETCD_WATCH_EVENT_TYPE in *PUT*) cat > config.json;; esac'
+  quorate watch -- -key -- ./on-change.sh       a key that begins with a dash
 
 Each change is delivered once and in order, even if nodes fail. It is printed as three lines: type,
 key and value. --prev-kv adds the previous key and value after the type.
 A command runs once per change, with the value on standard input and the key, if it is text, in
 QUORATE_WATCH_KEY. As in etcdctl, it also gets ETCD_WATCH_REVISION and, as quoted Go strings,
 ETCD_WATCH_EVENT_TYPE ("PUT" or "DELETE"), ETCD_WATCH_KEY and ETCD_WATCH_VALUE.
-The watch stops if the command fails.
+For a deletion, its input is empty. The watch stops if the command fails.
 `;
 
 interface WatchFlags extends RangeFlags {
@@ -45,18 +47,21 @@ async function watch(
   { keys }: KeySelection,
   { rev = 0, prevKv }: WatchFlags,
   command: readonly string[],
-): Promise<void> {
+): Promise<number | void> {
   const { printer } = context;
-  await sendRequest(context, { isWrite: false }, async (client) => {
+  return await sendRequest(context, { isWrite: false }, async (client) => {
     const startRevision = await resolveStartRevision(client, keys, rev);
     printer.trace(`watching from revision ${startRevision}`);
     const options = { startRevision, prevKv, onDisconnect: createAccessDeniedReporter(printer) };
     for await (const { revision, events } of client.watch(keys, options)) {
       for (const event of events) {
         await print(context, event, { revision, prevKv });
-        if (command.length > 0) await runForEvent(context, event, revision, command);
+        if (command.length === 0) continue;
+        const signalCode = await runForEvent(context, event, revision, command);
+        if (signalCode !== null) return signalCode;
       }
     }
+    return undefined;
   });
 }
 
@@ -91,19 +96,23 @@ async function print(
   await recordPrinter.end();
 }
 
+/** Returns the exit code with which a signal ends the watch, or null if the watch goes on. */
 async function runForEvent(
   { environment }: CommandContext,
   event: KeyEvent,
   revision: number,
   commandArgs: readonly string[],
-): Promise<void> {
-  const child = await ChildCommand.start(commandArgs, {
+): Promise<number | null> {
+  // If the output was closed, let that end the process before a job starts.
+  await nextTurn();
+  const { code, signalCode } = await runJob(commandArgs, {
     environment: { ...environment, ...eventEnvironment(event, revision) },
     input: event.kv.value,
     isDetached: false,
+    graceMs: GRACE_DEFAULT_MS,
+    stopSignals: FORWARDED_SIGNALS,
   });
-  const code = await child.ended;
-  if (code === 0) return;
+  if (code === 0 || signalCode !== null) return signalCode;
   // Treat an interrupted child as our own interrupt. Ctrl-C reaches both processes, and Node.js may
   // report the child's exit before it delivers our signal.
   const reason = code === exitCodeOf("interrupted") ? "interrupted" : "failed";
@@ -140,20 +149,27 @@ export function addWatchCommand({ program, args, runAction }: CommandLine): void
     .option("--prev-kv", "also print the previous key and value", false)
     .addHelpText("after", EXAMPLES)
     .action((key: string, _end: string | undefined, _commandArgs: string[], flags: WatchFlags) => {
-      // range_end is optional, so only the -- shows where the command begins.
-      const rangeArgs = command.args.slice(0, command.args.length - countAfterDashes(args));
+      const [rangeArgs, commandArgs] = splitOperands(command.args, args);
       const selection = parseKeySelection(key, rangeArgs[1], flags);
       if (rangeArgs.length > 2) {
         throw new CommandError("usage", "too many arguments: put -- before the command to run");
       }
-      return runAction((context) =>
-        watch(context, selection, flags, command.args.slice(rangeArgs.length)),
-      );
+      return runAction((context) => watch(context, selection, flags, commandArgs));
     });
 }
 
-/** Counts the arguments after the first `--`, which form the command to run for each change. */
-function countAfterDashes(args: readonly string[]): number {
-  const at = args.indexOf("--");
-  return at === -1 ? 0 : args.length - at - 1;
+/**
+ * Separates the range from the command. range_end is optional, so only a `--` after the key shows
+ * where the command begins. A `--` before the key just ends the flags.
+ */
+function splitOperands(
+  operands: readonly string[],
+  args: readonly string[],
+): [range: readonly string[], command: readonly string[]] {
+  if (!args.includes("--")) return [operands, []];
+  // The parser has removed the first -- from the operands, and has kept any others.
+  const first = operands.length - (args.length - args.indexOf("--") - 1);
+  if (first > 0) return [operands.slice(0, first), operands.slice(first)];
+  const second = operands.indexOf("--", 1);
+  return second === -1 ? [operands, []] : [operands.slice(0, second), operands.slice(second + 1)];
 }

@@ -134,7 +134,9 @@ async function loadModuleInChild(
     child.on("message", (message: { fault?: ModuleProblem | null }) => {
       if (message.fault !== undefined) moduleProblem = message.fault;
     });
-    await once(child, "close");
+    const kill = (): boolean => child.kill("SIGKILL");
+    process.once("exit", kill);
+    await once(child, "close").finally(() => process.off("exit", kill));
     if (!child.killed) throwIfInterrupted(child.signalCode);
     if (moduleProblem !== undefined) return moduleProblem;
     const { buffer, bytesRead } = await stderr.read({ position: 0 });

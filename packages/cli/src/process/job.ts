@@ -1,0 +1,94 @@
+import { randomUUID } from "node:crypto";
+import { addAbortListener } from "node:events";
+import { setImmediate as nextTurn } from "node:timers/promises";
+
+import { ChildCommand, type ChildOptions, exitCode } from "./child-command.ts";
+import { interceptSignals } from "./interrupts.ts";
+
+/** The signals that ask a process to end. */
+const END_SIGNALS: readonly NodeJS.Signals[] = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"];
+
+/** Unhandled, these common signals would kill this process and leave the job running. */
+export const FORWARDED_SIGNALS: readonly NodeJS.Signals[] = [...END_SIGNALS, "SIGUSR2", "SIGALRM"];
+
+export const GRACE_DEFAULT_MS = 5_000;
+
+interface JobOptions extends Omit<ChildOptions, "identifyingVariable"> {
+  /** How long a job that is being stopped has after each signal. */
+  readonly graceMs: number;
+  /**
+   * The signals that start the grace period at once. The program may survive any other, as a shell
+   * survives Ctrl-C, so the period then starts only when the program exits.
+   */
+  readonly stopSignals: readonly NodeJS.Signals[];
+  /** Stops the job, beginning with SIGTERM. */
+  readonly signal?: AbortSignal;
+  /** Called if the program exits of its own accord, and leaves processes in the background. */
+  readonly onBackgroundProcesses?: () => void;
+}
+
+interface JobResult {
+  /** The program's exit code, as a shell reports it. */
+  readonly code: number;
+  /** The exit code that stands for the first signal that this process received, if any. */
+  readonly signalCode: number | null;
+}
+
+/**
+ * Runs a user's program, and forwards signals to the job: the program and its descendants. If the
+ * job is interrupted in any way, this returns only when all of it has ended. What an undisturbed
+ * program leaves in the background keeps running, because starting a server may be its purpose.
+ *
+ * @throws CommandError `notFound` or `failed` if the program cannot be started.
+ */
+export async function runJob(
+  commandArgs: readonly string[],
+  options: JobOptions,
+): Promise<JobResult> {
+  const { graceMs, stopSignals, signal = new AbortController().signal } = options;
+  const received = new Set<NodeJS.Signals>();
+  const started = Promise.withResolvers<ChildCommand>();
+  const mustStop = Promise.withResolvers<null>();
+  using cleanup = new DisposableStack();
+  cleanup.use(addAbortListener(signal, () => mustStop.resolve(null)));
+  // Listen first, because the program is already running before `start` resolves.
+  cleanup.use(
+    interceptSignals(FORWARDED_SIGNALS, (name) => {
+      received.add(name);
+      void started.promise.then((command) => command.forward(name));
+      if (stopSignals.includes(name)) mustStop.resolve(null);
+    }),
+  );
+  const id = randomUUID();
+  const child = await ChildCommand.start(commandArgs, {
+    ...options,
+    environment: { ...options.environment, QUORATE_JOB_ID: id },
+    identifyingVariable: `QUORATE_JOB_ID=${id}`,
+  });
+  started.resolve(child);
+  // A crash or an output error leaves no time for a grace period.
+  const kill = (): void => child.signal("SIGKILL");
+  process.on("exit", kill);
+  cleanup.defer(() => void process.off("exit", kill));
+
+  const code = await Promise.race([child.ended, mustStop.promise]);
+  // Ctrl-C reaches both processes, and Node.js may report the program's exit first.
+  await nextTurn();
+  const wasAskedToEnd = END_SIGNALS.some((name) => received.has(name));
+  if (code === null || isDeathBySignal(code) || wasAskedToEnd || signal.aborted) {
+    // A second signal would cut short the cleanup that the first one began.
+    if (wasAskedToEnd && !received.has("SIGTERM")) await child.waitForAll(graceMs, signal);
+    await (received.has("SIGTERM") ? child.killAfter(graceMs) : child.terminate(graceMs));
+  } else if (options.onBackgroundProcesses !== undefined && child.isAnyRunning()) {
+    options.onBackgroundProcesses();
+  }
+  const [first] = received;
+  return {
+    code: await child.ended,
+    signalCode: first === undefined ? null : exitCode(null, first),
+  };
+}
+
+function isDeathBySignal(code: number): boolean {
+  return code > 128 && code < 128 + 32;
+}
