@@ -130,7 +130,7 @@ export class InjectedFaults {
   #checkFault(fault: AimedFault, ttlMs: number): string | null {
     if (this.#phase !== "running") return "the node is stopping";
     if (ttlMs > FAULTS_TTL_MAX_MS) return `a fault can last at most ${FAULTS_TTL_MAX_MS} ms`;
-    if (this.#faultsByTarget.size >= FAULTS_MAX) {
+    if (this.#faultsByTarget.size >= FAULTS_MAX && !this.#faultsByTarget.has(targetKey(fault))) {
       return `the node already has the maximum of ${FAULTS_MAX} faults`;
     }
     const refusal = this.#checkPeerAndDelay([fault]);

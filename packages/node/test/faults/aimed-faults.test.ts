@@ -209,3 +209,13 @@ test("link faults: delays stay within the jitter, and a busy link keeps its mess
   assert.deepEqual([Math.min(...delays) < 45, Math.max(...delays) > 55], [true, true]);
   assert.ok(delays.every((ms) => ms >= 40 && ms <= 61));
 });
+
+test("injected faults: at the maximum number, a fault can be extended but none can be added", () => {
+  const { faults, pass } = bench();
+  const set = (peer: string, ttlMs: number) => faults.setFault({ ...LINK, peer }, ttlMs);
+  for (let count = 0; count < 64; count++) assert.equal(set(`p${count}`, 100), null);
+  assert.match(set("p64", 100) ?? "", /maximum of 64/u);
+  assert.equal(set("p0", 200), null);
+  pass(150);
+  assert.deepEqual(faults.activeFaults, [{ ...LINK, peer: "p0" }]);
+});
