@@ -81,8 +81,7 @@ export class RequestGate {
   readonly #permissionCheck: PermissionCheck;
   /** The permission check for the next large frame, before it is decoded. */
   readonly #largeFrameCheck: PermissionCheck;
-  #queuedRequests: ClientRequest[] = [];
-  #queuedBytes = 0;
+  #queuedRequests: { readonly request: ClientRequest; readonly bodyBytes: number }[] = [];
   /**
    * The number of {@link holdLaterRequests} calls not yet released. Requests are queued while it is
    * above 0.
@@ -108,8 +107,7 @@ export class RequestGate {
 
   receive(request: ClientRequest, bodyBytes: number): void {
     if (this.#holdCount === 0 && this.#tryAdmit(request)) return;
-    this.#queuedRequests.push(request);
-    this.#queuedBytes += bodyBytes;
+    this.#queuedRequests.push({ request, bodyBytes });
     this.#options.chargeQueuedBytes(bodyBytes);
   }
 
@@ -177,14 +175,16 @@ export class RequestGate {
 
   #drain(): void {
     const { connection, onQueueingChanged, chargeQueuedBytes } = this.#options;
-    if (this.#holdCount === 0 && this.#queuedBytes > 0) {
-      chargeQueuedBytes(-this.#queuedBytes);
-      this.#queuedBytes = 0;
-    }
     this.#isDraining = true;
     let admitted = 0;
-    for (const request of this.#queuedRequests) {
-      if (this.#holdCount > 0 || !connection.isOpen || !this.#tryAdmit(request)) break;
+    for (const { request, bodyBytes } of this.#queuedRequests) {
+      if (this.#holdCount > 0 || !connection.isOpen) break;
+      // Release the bytes first, because an admitted request is charged anew.
+      chargeQueuedBytes(-bodyBytes);
+      if (!this.#tryAdmit(request)) {
+        chargeQueuedBytes(bodyBytes);
+        break;
+      }
       admitted += 1;
     }
     this.#isDraining = false;
