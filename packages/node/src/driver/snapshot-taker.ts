@@ -22,10 +22,11 @@ export const SNAPSHOT_LOG_DEFAULT_BYTES: number = 32 * 1024 * 1024;
 export const LOG_RESERVE_BYTES: number = 8 * 1024 * 1024;
 
 /**
- * The fraction of the log's growth allowance that is available when a snapshot begins. The rest is
- * released as the snapshot progresses.
+ * A snapshot threshold's worth of growth is allowed as soon as a snapshot begins, so that a burst
+ * need not wait. This fraction of it is released on top as the snapshot progresses, so that a
+ * longer load slows down instead of stopping.
  */
-const INITIAL_ALLOWANCE_FRACTION = 1 / 4;
+const GRADUAL_ALLOWANCE_FRACTION = 3 / 4;
 
 /**
  * How much the log has grown during the snapshot in progress (`appliedBytes`), and how much growth
@@ -190,7 +191,7 @@ export class SnapshotTaker {
     const { writer, writtenBytes, expectedBytes } = this.#job;
     // Use the default threshold, because a small configured `triggerLogBytes` must not throttle
     // writes.
-    const totalAllowanceBytes = snapshotThresholdBytes(
+    const initialAllowanceBytes = snapshotThresholdBytes(
       SNAPSHOT_LOG_DEFAULT_BYTES,
       this.#options.latestSnapshotBytes(),
     );
@@ -198,9 +199,7 @@ export class SnapshotTaker {
     return {
       snapshotIndex: writer.name.lastIncludedIndex,
       appliedBytes: this.#appliedBytesSinceSnapshot,
-      allowedSoFarBytes:
-        totalAllowanceBytes *
-        (INITIAL_ALLOWANCE_FRACTION + (1 - INITIAL_ALLOWANCE_FRACTION) * progress),
+      allowedSoFarBytes: initialAllowanceBytes * (1 + GRADUAL_ALLOWANCE_FRACTION * progress),
     };
   }
 

@@ -6,7 +6,7 @@ import { SnapshotCluster } from "./snapshot-cluster.ts";
 
 const MIB = 1024 * 1024;
 /** Trailing, before a snapshot, during it, not applied, in flight, and this test's own writes. */
-const LOG_MAX_MIB = 2 + 41 + 41 + 33 + 9 + 4;
+const LOG_MAX_MIB = 2 + 65 + 65 + 33 + 9 + 4;
 
 function isLogFull({ logGrowth }: { logGrowth: LogGrowth | null }): boolean {
   return logGrowth !== null && logGrowth.appliedBytes >= logGrowth.allowedSoFarBytes;
@@ -27,7 +27,7 @@ for (const slowCount of [1, 2, 3]) {
     const { currentTerm } = leader.view();
     const data = new Uint8Array(MIB).fill(1);
     const filled = new Set();
-    for (let step = 0; step < 200; step++) {
+    for (let step = 0; step < 280; step++) {
       if (!isLogFull(leader) && leader.proposals.size < 4) {
         leader.propose(data, (outcome) => assert.equal(outcome.kind, "applied"));
       }
@@ -40,7 +40,7 @@ for (const slowCount of [1, 2, 3]) {
       }
     }
     assert.equal(filled.size, slowCount);
-    assert.equal(leader.lastApplied >= 200, slowCount === 1, "only a slow majority delays writes");
+    assert.equal(leader.lastApplied >= 280, slowCount === 1, "only a slow majority delays writes");
     cluster.fileDelayUs = () => 200;
     cluster.write(1, 10);
     for (const id of cluster.ids) cluster.runUntilEqual(id);
@@ -53,10 +53,11 @@ test("RaftDriver: a full log does not stop a new leader from applying entries", 
   for (const id of cluster.ids) cluster.start(id);
   const first = cluster.leader();
   cluster.fileDelayUs = () => 60_000_000;
-  cluster.write(48, MIB);
+  cluster.write(36, MIB);
+  cluster.write(36, MIB);
   cluster.crash(first);
   const { driver } = cluster.life(cluster.leader());
-  cluster.runUntil("it has applied its log", () => driver.lastApplied > 49);
+  cluster.runUntil("it has applied its log", () => driver.lastApplied > 73);
   assert.ok(isLogFull(driver));
 });
 
