@@ -6,7 +6,7 @@ import type { RaftCore, RaftView } from "../raft/index.ts";
  * The maximum number of attempts at one leadership transfer. It must be bounded, because a leader
  * rejects writes during a transfer.
  */
-const TRANSFER_ATTEMPTS_MAX = 30;
+export const TRANSFER_ATTEMPTS_MAX = 30;
 
 /** A leadership transfer in progress. */
 interface Transfer {

@@ -14,6 +14,7 @@ import { NEWEST_LEVEL, formatNumberOfLevel } from "../kv/primitives/features.ts"
 import type { MemberLevels } from "../membership/roster.ts";
 import type { ServiceDependencies } from "./member-parts.ts";
 import type { Refusal } from "./refusal.ts";
+import { awaitTransferTarget } from "./transfer-target.ts";
 
 type ReplyCallback = (result: ClientReply | Refusal) => void;
 
@@ -48,6 +49,25 @@ export function changeMembers(
 }
 
 export function moveLeader(
+  node: ServiceDependencies,
+  request: MoveLeaderRequest,
+  done: ReplyCallback,
+): void {
+  const { target } = request;
+  if (target === null) return transferLeadership(node, request, done);
+  awaitTransferTarget(node, target, (obstacle) => {
+    if (obstacle === null) return transferLeadership(node, request, done);
+    const message = `${target} did not take over, because ${obstacle}`;
+    done({
+      code: "transferFailed",
+      leaderId: node.identity.nodeId,
+      outcome: "notApplied",
+      message,
+    });
+  });
+}
+
+function transferLeadership(
   node: ServiceDependencies,
   { requestId, target }: MoveLeaderRequest,
   done: ReplyCallback,

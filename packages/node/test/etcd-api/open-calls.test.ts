@@ -50,12 +50,13 @@ test("etcd API: a member ends its watches and refuses new ones when it stops app
     );
   };
   assert.ok(isAdmitted("Watch") && isAdmitted("Watch", true) && isAdmitted("LeaseKeepAlive", true));
+  assert.ok(isAdmitted("Lock", true) && isAdmitted("Campaign") && isAdmitted("Observe"));
   calls.setMemberStuck(true);
-  assert.match(ended.join("\n"), /^Watch .*another endpoint\nWatch etcdserver: no leader$/u);
+  assert.match(ended.join("\n"), /^Watch .*another endpoint\nWatch .*another endpoint$/u);
   const names = ["Watch", "Lock", "LeaseKeepAlive", "Put"] as const;
   assert.deepEqual(
     names.filter((name) => isAdmitted(name)),
-    ["LeaseKeepAlive", "Put"],
+    ["Lock", "LeaseKeepAlive", "Put"],
   );
   calls.setMemberStuck(false);
   assert.ok(isAdmitted("Watch"));

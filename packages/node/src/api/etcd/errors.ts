@@ -12,6 +12,16 @@ export function timedOutError(): EtcdError {
   return etcdError(Code.unavailable, "request timed out");
 }
 
+/**
+ * The error for a member whose store is not keeping up with the cluster. The text deliberately
+ * avoids `no leader`, because etcd clients pass that error on to the application. With any other
+ * text, the clients resume their watches automatically.
+ */
+export const MEMBER_STUCK_ERROR: EtcdError = new EtcdError(
+  Code.unavailable,
+  "quorate: this member is not keeping up with the cluster; use another endpoint",
+);
+
 export const LOGIN_FAILED: EtcdError = etcdError(
   Code.invalidArgument,
   "authentication failed, invalid user ID or password",

@@ -1,10 +1,10 @@
 import type { ErrorReply } from "@quorate/wire";
 import { CLIENT_REQUESTS, pacedMs } from "@quorate/wire";
-import type { EtcdError } from "@quorate/wire/etcd";
+import { Code, EtcdError } from "@quorate/wire/etcd";
 import type { Caller } from "../../../service/request-context.ts";
 import type { UnaryRequest } from "../../../service/request-router.ts";
 import { traitsOf } from "../../../service/request-traits.ts";
-import { refusalKind, RefusedError, timedOutError } from "../errors.ts";
+import { MEMBER_STUCK_ERROR, refusalKind, RefusedError, timedOutError } from "../errors.ts";
 import type { NodeParts } from "../node-parts.ts";
 import type { Call } from "../rpc.ts";
 
@@ -84,10 +84,7 @@ export class RetryPolicy {
   #allowsRetry({ code, reason }: ErrorReply): boolean {
     const request = this.#request;
     if (request.type === "Status" || this.#node.service.isStopping) return false;
-    // A request that is served from this member's own store will not succeed soon if the member has
-    // stopped applying entries. A request that is forwarded to the leader is still worth retrying.
-    const isLocal = !traitsOf(request.type).isServedFromLeaderStore;
-    if (isLocal && this.#node.service.progress.isStuck) return false;
+    if (this.#needsStuckStore()) return false;
     // The session deduplicates retries. Once it has expired, retrying an in-doubt write in a new
     // session could apply the write twice.
     if (code === "sessionExpired") return !this.#mayHaveApplied;
@@ -101,6 +98,15 @@ export class RetryPolicy {
   }
 
   /**
+   * A request that is served from this member's own store will not succeed soon if the member has
+   * stopped applying entries. A request that is forwarded to the leader is still worth retrying.
+   */
+  #needsStuckStore(): boolean {
+    const { isReadOnly, isServedFromLeaderStore } = traitsOf(this.#request.type);
+    return isReadOnly && !isServedFromLeaderStore && this.#node.service.progress.isStuck;
+  }
+
+  /**
    * Converts the last reply to the error that the client gets. An in-doubt write is reported as a
    * timeout, because clients take any other error to mean that nothing was written.
    *
@@ -108,6 +114,14 @@ export class RetryPolicy {
    * (`refusalKind` returns "recorded"). Such an error proves that no attempt was applied.
    */
   #toEtcdError(reply: ErrorReply): EtcdError {
+    if (this.#needsStuckStore() && refusalKind(reply.code) === "transient") {
+      return MEMBER_STUCK_ERROR;
+    }
+    // This transfer began, and stopped writes until it failed. After `Unavailable`, etcd's client
+    // would repeat it until its deadline.
+    if (reply.code === "transferFailed" && reply.outcome === "unknown") {
+      return new EtcdError(Code.failedPrecondition, `quorate: ${reply.message}`);
+    }
     const isDefinitelyRejected =
       refusalKind(reply.code) === "recorded" && reply.outcome === "notApplied";
     return this.#mayHaveApplied && !isDefinitelyRejected

@@ -194,7 +194,7 @@ async function observe(queue: LockQueue, call: Call, sendRecord: SendLeaderRecor
 /**
  * Sends each new value of the leader's key. If there is no leader yet (`leaderKey` is undefined),
  * follows the first key that a candidate creates. Returns when the followed key is deleted, or when
- * the watch has missed events because of a compaction.
+ * the watch has missed events because of a compaction or a stuck member.
  */
 async function followLeader(
   changes: KeyChanges,

@@ -1,10 +1,14 @@
 import type { KeyRange, WatchEvent } from "@quorate/wire";
+import type { Timer } from "../../../../ports/clock.ts";
 import type { RevocableWatch } from "../../../../service/node-service.ts";
 import type { Refusal } from "../../../../service/refusal.ts";
 import { RefusedError, timedOutError } from "../../errors.ts";
 import type { NodeParts } from "../../node-parts.ts";
 import type { Call } from "../../rpc.ts";
 import type { Sender } from "../../sending/sender.ts";
+
+/** The store of a stuck member shows no changes, so the keys are read again at this interval. */
+const STUCK_POLL_INTERVAL_MS = 1000;
 
 export interface KeyChangesOptions {
   /** The node's components, such as its request service and its clock. */
@@ -27,6 +31,8 @@ export class KeyChanges {
   readonly #removeCallEndListener: () => void;
   #refusal: Refusal | null = null;
   #wasNotified = false;
+  #pollTimer: Timer | null = null;
+  #isPollDue = false;
   #wake: () => void = () => undefined;
 
   constructor(options: KeyChangesOptions) {
@@ -48,12 +54,14 @@ export class KeyChanges {
       else this.#watches.push(watch);
     }
     parts.service.access.addRevocationListener(this.#recheckPermissions);
+    parts.service.progress.addListener(this.#pollIfStuck);
+    this.#pollIfStuck();
     this.#removeCallEndListener = call.onEnd(this.#notify);
   }
 
   /**
-   * Waits for the next events. Resolves to null if events were lost to compaction, in which case
-   * the keys must be read again.
+   * Waits for the next events. Resolves to null if events were lost to compaction or this member is
+   * stuck, in which case the keys must be read again.
    *
    * @throws EtcdError if the etcd call has ended, or the client has lost permission to read the
    * keys.
@@ -61,7 +69,7 @@ export class KeyChanges {
   async next(): Promise<readonly WatchEvent[] | null> {
     const { parts, sender, call } = this.#options;
     for (;;) {
-      if (!this.#wasNotified && this.#refusal === null) {
+      if (!this.#wasNotified && !this.#isPollDue && this.#refusal === null) {
         await new Promise<void>((resolve) => void (this.#wake = resolve));
       }
       // Yield to the event loop. A watch that is behind scans the history in small steps, one per
@@ -75,12 +83,15 @@ export class KeyChanges {
         throw new RefusedError(parts.service.refuse(1, this.#refusal), sender.context.caller);
       }
       if (events.length > 0) return events;
+      if (this.#isPollDue) return null;
     }
   }
 
   close(): void {
     for (const watch of this.#watches) watch.close();
     this.#options.parts.service.access.removeRevocationListener(this.#recheckPermissions);
+    this.#options.parts.service.progress.removeListener(this.#pollIfStuck);
+    this.#pollTimer?.cancel();
     this.#removeCallEndListener();
   }
 
@@ -96,6 +107,16 @@ export class KeyChanges {
   readonly #notify = (): void => {
     this.#wasNotified = true;
     this.#wake();
+  };
+
+  readonly #pollIfStuck = (): void => {
+    const { service, clock } = this.#options.parts;
+    this.#pollTimer?.cancel();
+    if (!service.progress.isStuck) return;
+    this.#pollTimer = clock.after(STUCK_POLL_INTERVAL_MS, () => {
+      this.#isPollDue = true;
+      this.#notify();
+    });
   };
 
   readonly #recheckPermissions = (): void => {

@@ -11,6 +11,7 @@ import { KEY_MAX_BYTES, withLegalBounds } from "@quorate/wire";
 import { Code, EtcdError } from "@quorate/wire/etcd";
 import { leaseNumber } from "../../../../kv/primitives/lease-id.ts";
 import type { Backend } from "../../backend.ts";
+import { MEMBER_STUCK_ERROR } from "../../errors.ts";
 import type { Call } from "../../rpc.ts";
 import { NO_DEADLINE_OR_CANCEL, type CallDeadline } from "../../sending/retry-policy.ts";
 import type { Sender } from "../../sending/sender.ts";
@@ -26,6 +27,11 @@ const DEFAULT_TTL_S = 60;
 /** As a range end, an empty array selects only the start key. */
 const SINGLE_KEY_RANGE_END = new Uint8Array(0);
 const SLASH = 0x2f;
+/**
+ * Observers share a value that comes from this member's store, but each holds its own copy of one
+ * that comes from the Raft leader. The memory budget does not count those copies.
+ */
+const COPIED_VALUE_MAX_BYTES = 8 * 1024;
 
 /** A contender's place in the lock's queue: the key that it wrote, and that key's revisions. */
 export interface Ticket {
@@ -229,11 +235,26 @@ export class LockQueue {
     return this.#sender.send({ type: "Txn", requestId: 1, session: null, transaction }, call);
   }
 
-  #read(
+  async #read(
     selection: Pick<RangeSelection, "sortOrder" | "limit"> & Partial<RangeSelection>,
   ): Promise<RangeResult> {
     const context = { sender: this.#sender, call: this.#call, isSerializable: false };
-    return this.#reads.read({ ...SORTED_BY_CREATE_REVISION, ...this.range, ...selection }, context);
+    const range = { ...SORTED_BY_CREATE_REVISION, ...this.range, ...selection };
+    try {
+      return await this.#reads.read(range, context);
+    } catch (error) {
+      if (error !== MEMBER_STUCK_ERROR) throw error;
+      // etcd's clients do not retry these calls, and a waiter that missed its turn would block the
+      // whole queue. So read with a transaction, which the Raft leader serves.
+      const { revision, answer } = await this.#transact(
+        [],
+        { kind: "range", ...range },
+        this.#call,
+      );
+      const kvs = answer.responses.flatMap((one) => (one.kind === "range" ? one.kvs : []));
+      if (kvs.some(({ value }) => value.length > COPIED_VALUE_MAX_BYTES)) throw error;
+      return { revision, kvs };
+    }
   }
 }
 

@@ -11,7 +11,7 @@ import { Code, EtcdError } from "@quorate/wire/etcd";
 import { isOneKey } from "../../../../kv/mvcc/key-range.ts";
 import { checkTransaction } from "../../../../kv/transaction/transaction-check.ts";
 import type { Backend } from "../../backend.ts";
-import { etcdError, isRefusal } from "../../errors.ts";
+import { etcdError, isRefusal, MEMBER_STUCK_ERROR } from "../../errors.ts";
 import type { Call, Handlers } from "../../rpc.ts";
 import { hasReadOnlyBranch, onlyReads } from "./branches.ts";
 import { withSendGracePeriod, withHeldView } from "./held-view.ts";
@@ -184,7 +184,11 @@ async function txn(
     if (onlyReads(transaction)) {
       const sender = backend.senderOf(call);
       const context = { sender, call, isSerializable: isSerializable(request) };
-      const response = await reads.readOnlyTxn(transaction, context);
+      const response = await reads.readOnlyTxn(transaction, context).catch((error: unknown) => {
+        // etcd's clients never retry a transaction, so a stuck member passes it to the leader.
+        if (error === MEMBER_STUCK_ERROR) return null;
+        throw error;
+      });
       if (response !== null) return response;
     }
     return await sendTxnWithReadFallback(backend, reads, transaction, call);

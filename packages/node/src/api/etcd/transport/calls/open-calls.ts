@@ -1,7 +1,7 @@
 import type { MethodName } from "@quorate/wire/etcd";
 import { Code, EtcdError } from "@quorate/wire/etcd";
 import type { Clock, Timer } from "../../../../ports/clock.ts";
-import { etcdError } from "../../errors.ts";
+import { etcdError, MEMBER_STUCK_ERROR } from "../../errors.ts";
 
 /**
  * How often deadlines are checked. One periodic sweep is cheaper than a timer per call. A call may
@@ -28,14 +28,6 @@ const METHODS_ADMITTED_DURING_ELECTION: ReadonlySet<MethodName> = new Set([
   "LeaseKeepAlive",
 ]);
 
-/** Calls that wait for this member's own store to change. */
-const METHODS_WAITING_ON_LOCAL_STORE: ReadonlySet<MethodName> = new Set([
-  "Watch",
-  "Observe",
-  "Lock",
-  "Campaign",
-]);
-
 export interface OpenCall {
   readonly name: MethodName;
   readonly deadlineMs: number | null;
@@ -53,15 +45,6 @@ export interface OpenCallsOptions {
 
 const NO_LEADER = etcdError(Code.unavailable, "no leader");
 export const STOPPED: EtcdError = etcdError(Code.unavailable, "server stopped");
-/**
- * The error for a member whose store is not keeping up with the cluster. The text deliberately
- * avoids `no leader`, because etcd clients pass that error on to the application. With any other
- * text, the clients resume their watches automatically.
- */
-const MEMBER_STUCK_ERROR = new EtcdError(
-  Code.unavailable,
-  "quorate: this member is not keeping up with the cluster; use another endpoint",
-);
 const DEADLINE_EXCEEDED = new EtcdError(Code.deadlineExceeded, "context deadline exceeded");
 
 /**
@@ -87,8 +70,9 @@ export class OpenCalls {
   }
 
   /**
-   * A member is stuck while its store is not keeping up with the cluster. During that time, calls
-   * that wait for the store to change are ended, and new ones are refused.
+   * A member is stuck while its store is not keeping up with the cluster. During that time,
+   * watches are ended and new ones are refused, because etcd's clients resume them elsewhere. They
+   * do not resume the calls of locks and elections, so those go on by reading from the leader.
    */
   setMemberStuck(isStuck: boolean): void {
     this.#isStuck = isStuck;
@@ -139,9 +123,8 @@ export class OpenCalls {
     for (const call of this.#calls) call.end(STOPPED);
   }
 
-  #errorIfMemberStuck({ name, requiresLeader }: OpenCall): EtcdError | null {
-    if (!this.#isStuck || !METHODS_WAITING_ON_LOCAL_STORE.has(name)) return null;
-    return requiresLeader ? NO_LEADER : MEMBER_STUCK_ERROR;
+  #errorIfMemberStuck({ name }: OpenCall): EtcdError | null {
+    return this.#isStuck && name === "Watch" ? MEMBER_STUCK_ERROR : null;
   }
 
   #sweepLater(): void {
