@@ -116,6 +116,11 @@ export class ChildCommand {
     await this.ended;
   }
 
+  /** Whether a signal ended the command. The exit code cannot tell: a program may choose any. */
+  wasKilled(): boolean {
+    return this.#child.signalCode !== null;
+  }
+
   #hasEnded(): boolean {
     return this.#child.exitCode !== null || this.#child.signalCode !== null;
   }

@@ -59,11 +59,12 @@ export async function runJob(
       if (stopSignals.includes(name)) mustStop.resolve(null);
     }),
   );
-  const id = randomUUID();
+  // The name is unique, so that a job within this one does not overwrite the variable.
+  const marker = `QUORATE_JOB_${randomUUID().replaceAll("-", "")}`;
   const child = await ChildCommand.start(commandArgs, {
     ...options,
-    environment: { ...options.environment, QUORATE_JOB_ID: id },
-    identifyingVariable: `QUORATE_JOB_ID=${id}`,
+    environment: { ...options.environment, [marker]: "1" },
+    identifyingVariable: `${marker}=1`,
   });
   started.resolve(child);
   // A crash or an output error leaves no time for a grace period.
@@ -75,10 +76,12 @@ export async function runJob(
   // Ctrl-C reaches both processes, and Node.js may report the program's exit first.
   await nextTurn();
   const wasAskedToEnd = END_SIGNALS.some((name) => received.has(name));
-  if (code === null || isDeathBySignal(code) || wasAskedToEnd || signal.aborted) {
+  if (code === null || child.wasKilled() || wasAskedToEnd || signal.aborted) {
     // A second signal would cut short the cleanup that the first one began.
     if (wasAskedToEnd && !received.has("SIGTERM")) await child.waitForAll(graceMs, signal);
-    await (received.has("SIGTERM") ? child.killAfter(graceMs) : child.terminate(graceMs));
+    // A job that survived an earlier SIGTERM must still learn that its lock is lost.
+    const wasTold = received.has("SIGTERM") && !signal.aborted;
+    await (wasTold ? child.killAfter(graceMs) : child.terminate(graceMs));
   } else if (options.onBackgroundProcesses !== undefined && child.isAnyRunning()) {
     options.onBackgroundProcesses();
   }
@@ -87,8 +90,4 @@ export async function runJob(
     code: await child.ended,
     signalCode: first === undefined ? null : exitCode(null, first),
   };
-}
-
-function isDeathBySignal(code: number): boolean {
-  return code > 128 && code < 128 + 32;
 }

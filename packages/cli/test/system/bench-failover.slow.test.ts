@@ -10,6 +10,8 @@ test("'quorate bench failover': leaves the cluster healthy and deletes its test 
     const { code, stdout, stderr } = await quorate.runApart([
       "bench",
       "failover",
+      "--prefix",
+      "größe/",
       "--rounds",
       "2",
       "--timeout",

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { until } from "@quorate/testkit/eventually";
 
 import { observeProcess } from "../../src/process/process-identity.ts";
-import { LocalQuorate } from "./local-quorate.ts";
+import { LocalQuorate, PROGRAM } from "./local-quorate.ts";
 
 const LOOP = "for i in $(seq 600); do sleep 0.1; done";
 const WATCH = ["watch", "--rev", "1", "--", "-k"];
@@ -58,11 +58,37 @@ test("lock and watch run a user's program", async (context) => {
     assert.equal(await stop(["lock", "l", "--grace", "1ms"], script, "SIGHUP"), 42);
   });
 
+  await context.test(
+    "lock: a job that survived SIGTERM gets another if the lock is lost",
+    async () => {
+      writeFileSync(file, "");
+      const script = `exec ${worker(`echo term >> ${file}`)}`;
+      const child = quorate.spawn(["lock", "lost", "--", "sh", "-c", script]);
+      const exited = once(child, "exit");
+      await until("the worker to start", () => told() !== "", 10);
+      child.kill("SIGTERM");
+      await until("the first SIGTERM", () => told().includes("term"), 10);
+      await quorate.succeed("del", "lost/", "--prefix");
+      await exited;
+      assert.match(told(), /^\d+\nterm\nterm\n$/u);
+    },
+  );
+
+  await context.test(
+    "a job includes the orphans of a job within it",
+    { skip: process.platform !== "linux" },
+    async () => {
+      const inner = `"${process.execPath}" "${PROGRAM}" ${WATCH.join(" ")}`;
+      const orphan = `sh -c 'pid=$(sleep 60 >/dev/null 2>&1 & echo $!); echo $pid > ${file}; kill -9 $PPID'`;
+      await stop(WATCH, `${inner} -- ${orphan}; ${LOOP}`, "SIGTERM");
+    },
+  );
+
   await context.test("lock: only an undisturbed program leaves background processes", async () => {
     const script = `sleep 60 >/dev/null 2>&1 & echo $! > ${file}`;
     await quorate.fail(137, "lock", "l", "--", "sh", "-c", `${script}; kill -9 $$`);
     assert.equal(observeProcess(Number(told())), null);
-    const { stderr } = await quorate.run(["lock", "l", "--", "sh", "-c", script]);
+    const { stderr } = await quorate.run(["lock", "l", "--", "sh", "-c", `${script}; exit 141`]);
     assert.notEqual(observeProcess(Number(told())), null);
     process.kill(Number(told()));
     assert.match(stderr, /warning: .* without the lock/u);
