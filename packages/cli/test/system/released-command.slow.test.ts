@@ -280,3 +280,16 @@ for (const release of RELEASES_0_1) {
     },
   );
 }
+
+testWithRelease(
+  "787ceaa",
+  "get -o json does not wait for leases to be enabled",
+  async (t, programs) => {
+    const quorate = await LocalQuorate.prepare(t, 1);
+    const up = ["up", "-n", "1", "--base-port", `${quorate.basePort}`];
+    await run(await loadReleasedCli(programs), quorate.stateHome, up);
+    await quorate.succeed("put", "key", "1");
+    const { stdout } = await quorate.runApart(["get", "key", "-o", "json", "--timeout", "1h"]);
+    assert.match(stdout, /"lease": null/u);
+  },
+);

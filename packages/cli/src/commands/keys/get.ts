@@ -154,15 +154,28 @@ async function readKeyWithLease(
   const result = await readKey(client, key, settings);
   const { found, revision } = result;
   if (found === null || found.lease !== undefined) return result;
+  const done = new AbortController();
+  const options = { consistency: "stale", revision, keysOnly: true, signal: done.signal } as const;
+  // Any node can answer for a fixed revision. Without an endpoint, the client would retry
+  // `notUpgraded` until its timeout.
+  const askNode = async (endpoint: string): Promise<LeaseId | null> => {
+    try {
+      return (await client.list(key, { ...options, endpoint })).kvs[0]?.lease ?? null;
+    } catch (error) {
+      // A cluster without range reads has no leases either.
+      if (error instanceof RequestError && error.code === "notUpgraded") return null;
+      throw error;
+    }
+  };
   try {
-    const { kvs } = await client.list(key, { ...settings.freshness, revision, keysOnly: true });
-    return { ...result, found: { ...found, lease: kvs[0]?.lease ?? null } };
-  } catch (error) {
-    if (!(error instanceof RequestError)) throw error;
-    if (error.code === "compacted") return readKeyWithLease(client, key, settings);
-    // A cluster that is too old for range reads has no leases either.
-    if (error.code === "notUpgraded") return result;
-    throw error;
+    const lease = await Promise.any(client.endpoints.map(askNode));
+    return { ...result, found: { ...found, lease } };
+  } catch {
+    // The revision was compacted, or its node has gone.
+    const { kvs, ...latest } = await client.list(key, settings.freshness);
+    return { ...latest, found: kvs[0] ?? null, appliedIndex: null };
+  } finally {
+    done.abort();
   }
 }
 
