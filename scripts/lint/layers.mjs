@@ -23,7 +23,7 @@ export const LAYERS = {
   },
   node: {
     core: ["raft", "ports"],
-    state: ["budget", "kv", "storage", "transport", "trace", "driver"],
+    state: ["budget", "handlers", "kv", "storage", "transport", "trace", "driver"],
     member: ["config", "reports", "faults", "security", "membership"],
     service: ["service", "maintenance", "recovery", "archive"],
     "front ends": ["monitoring", "api", "founding"],

@@ -65,7 +65,7 @@ test(
     assert.equal(await quorate.succeed("get", "a"), "1\n");
     await quorate.succeed("down");
     // Its log now has entries that the first release would skip.
-    assert.throws(() => old("up", "--name", "moved"), /n1.*\n.*has format 11.*reads up to 2/u);
+    assert.throws(() => old("up", "--name", "moved"), /n1.*\n.*has format 12.*reads up to 2/u);
     await quorate.succeed("up", "--name", "moved");
     assert.equal(await quorate.succeed("get", "a"), "1\n");
   },

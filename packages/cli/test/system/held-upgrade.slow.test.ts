@@ -53,7 +53,7 @@ for (const { release, held, refusal } of RELEASES) {
 
       await restart(n1, QUORATED);
       await site.shows(
-        /Mixed versions: .*\(reads up to format 11\) on n1; .* on n2, n3\.\n.*Unfinished upgrade/u,
+        /Mixed versions: .*\(reads up to format 12\) on n1; .* on n2, n3\.\n.*Unfinished upgrade/u,
       );
       await eventually("a refusal that names the old members", async () => {
         // The command waits for the old members until its timeout.
@@ -86,15 +86,15 @@ for (const { release, held, refusal } of RELEASES) {
 
       for (const node of nodes) await restart(node, QUORATED);
       const unconfirmed = await site.run("finish-upgrade");
-      assert.match(unconfirmed.stderr, /Enable format 11\? This cannot be undone.*Add -y/u);
+      assert.match(unconfirmed.stderr, /Enable format 12\? This cannot be undone.*Add -y/u);
       const denied = await site.run("finish-upgrade", "-y", "--credentials", later.credentials);
       assert.equal(denied.code, 10, denied.stderr);
       await site.shows(new RegExp(`format ${held} is held`, "u"));
       await site.succeed("finish-upgrade", "-y");
       const again = JSON.parse(await site.succeed("finish-upgrade", "-o", "json"));
-      assert.deepEqual([again.isChanged, again.format], [false, 11]);
-      await until("format 11 on every node", async () =>
-        (await site.statuses()).every(({ format }) => format === 11),
+      assert.deepEqual([again.isChanged, again.format], [false, 12]);
+      await until("format 12 on every node", async () =>
+        (await site.statuses()).every(({ format }) => format === 12),
       );
       await site.shows(/^(?![^]*(?:Mixed|Unfinished))/u);
 
@@ -103,7 +103,7 @@ for (const { release, held, refusal } of RELEASES) {
       await n3.terminate("SIGTERM");
       n3.launch({ program: released.quorated, mayExit: true });
       await n3.waitForExit();
-      assert.match(n3.outputTail, new RegExp(`has format 11.*reads up to ${held}`, "u"));
+      assert.match(n3.outputTail, new RegExp(`has format 12.*reads up to ${held}`, "u"));
 
       const count = await writer.stop();
       await lease.revoke();

@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import {
+  type BoundHandler,
   encodeTypedReply,
   flatten,
   isScalar,
@@ -8,6 +9,8 @@ import {
   readCallName,
   readReplyStatus,
   SCREEN_COMMAND,
+  STATE_MACHINE_CODE,
+  type StateMachineCode,
   unflatten,
   unpackData,
 } from "@quorate/wire";
@@ -25,11 +28,15 @@ export interface Handler {
 export interface Declaration {
   readonly initialState: Uint8Array;
   readonly hashVersion: number;
+  /** Whether it comes from `defineStateMachine`. */
+  readonly logsEffects: boolean;
   readonly command: ReadonlyMap<string, Handler>;
   readonly query: ReadonlyMap<string, Handler>;
 }
 
 type State = Record<string, unknown>;
+/** Only `defineStateMachine` writes the third item, which release 0.5 ignores. */
+type Snapshot = [fields: string[], state: State, isInitial?: true];
 
 interface ValidatedCall {
   readonly name: string;
@@ -44,7 +51,8 @@ const ERROR_MESSAGE_MAX_LENGTH = 1000;
 
 /**
  * Runs the command and query handlers of a `defineApplication` state machine on one member. A
- * malformed call or a throwing handler produces an error reply, never an exception.
+ * malformed call or a throwing handler produces an error reply, never an exception. For
+ * `defineStateMachine`, it replays the calls of an older log, and gives the node its handlers.
  */
 export class DeclaredApplication implements TypedApplication {
   readonly answersQueries = true;
@@ -58,6 +66,7 @@ export class DeclaredApplication implements TypedApplication {
    */
   #undeclaredFields: readonly string[] = [];
   #state: State;
+  #hasAppliedCalls = false;
 
   constructor(declaration: Declaration) {
     this.hashVersion = declaration.hashVersion;
@@ -65,6 +74,13 @@ export class DeclaredApplication implements TypedApplication {
     this.#state = unpackData(declaration.initialState) as State;
     this.#declaredFields = Object.keys(this.#state);
     Object.defineProperty(this, SCREEN_COMMAND, { value: this.#validateBeforePropose.bind(this) });
+    if (!declaration.logsEffects) return;
+    const code: StateMachineCode = {
+      initialState: declaration.initialState,
+      hasAppliedCalls: () => this.#hasAppliedCalls,
+      run: (kind, call, invoke) => this.#validateAndRun(kind, call, invoke),
+    };
+    Object.defineProperty(this, STATE_MACHINE_CODE, { value: code });
   }
 
   /**
@@ -73,6 +89,7 @@ export class DeclaredApplication implements TypedApplication {
    */
   apply(command: Uint8Array, context?: HandlerContext): Uint8Array {
     if (readReplyStatus(command) !== null) return command;
+    this.#hasAppliedCalls = true;
     const reply = this.#runHandler(
       "command",
       command,
@@ -88,11 +105,14 @@ export class DeclaredApplication implements TypedApplication {
 
   save(): Uint8Array {
     const fields = [...this.#declaredFields, ...this.#undeclaredFields];
-    return packData([fields, this.#state], { isChecked: true });
+    const isInitial = this.#declaration.logsEffects && !this.#hasAppliedCalls;
+    const snapshot: Snapshot = isInitial ? [fields, this.#state, true] : [fields, this.#state];
+    return packData(snapshot, { isChecked: true });
   }
 
   load(bytes: Uint8Array): void {
-    const [savedFields, state] = readSnapshot(bytes);
+    const [savedFields, state, isInitial] = readSnapshot(bytes);
+    this.#hasAppliedCalls = isInitial !== true;
     this.#state = state;
     this.#undeclaredFields = savedFields.filter((field) => !this.#declaredFields.includes(field));
     if (this.#declaredFields.every((field) => savedFields.includes(field))) return;
@@ -169,30 +189,43 @@ export class DeclaredApplication implements TypedApplication {
     call: Uint8Array,
     context?: HandlerContext,
   ): Uint8Array | null {
+    return this.#validateAndRun(kind, call, (handler) => {
+      const transaction = new StateTransaction(kind);
+      try {
+        const result = handler(transaction.view(this.#state), context);
+        transaction.writeBackAndClose();
+        if (kind === "query" && (result === undefined || result === null)) return null;
+        const reply = encodeTypedReply("ok", result, { originals: transaction.originalByView });
+        transaction.commit();
+        return reply;
+      } catch (error) {
+        transaction.rollBack();
+        throw error;
+      }
+    });
+  }
+
+  #validateAndRun<Reply>(
+    kind: "command" | "query",
+    call: Uint8Array,
+    invoke: (handler: BoundHandler) => Reply,
+  ): Reply | Uint8Array {
     const callOrErrorReply = this.#parseCall(kind, call);
     if (!("handler" in callOrErrorReply)) return callOrErrorReply;
     const { name, handler, input } = callOrErrorReply;
-    const transaction = new StateTransaction(kind);
     try {
-      const result = requireSynchronous(
-        "handler",
-        handler.run(transaction.view(this.#state), input, context),
+      return invoke((state, context) =>
+        requireSynchronous("handler", handler.run(state, input, context)),
       );
-      transaction.writeBackAndClose();
-      if (kind === "query" && (result === undefined || result === null)) return null;
-      const reply = encodeTypedReply("ok", result, { originals: transaction.originalByView });
-      transaction.commit();
-      return reply;
     } catch (error) {
-      transaction.rollBack();
       return errorReply("failed", `the ${kind} ${name} failed, and changed nothing`, error);
     }
   }
 }
 
-function readSnapshot(bytes: Uint8Array): [fields: string[], state: State] {
+function readSnapshot(bytes: Uint8Array): Snapshot {
   try {
-    return unpackData(bytes) as [string[], State];
+    return unpackData(bytes) as Snapshot;
   } catch (cause) {
     throw new Error("the snapshot was not saved by a typed application", { cause });
   }

@@ -6,21 +6,49 @@ import { type Declaration, DeclaredApplication, type Handler } from "./declared-
 
 /**
  * Defines a typed state machine from its initial state, a plain object. Add commands and queries to
- * the result, and export it from the module that the `app` setting names. Change `hashVersion` in a
- * release that adds a field to the state.
+ * the result, and export it from the module that the `app` setting names. The leader runs each
+ * command and logs what it did, so handlers may be edited, and may use the clock and randomness.
+ * `hashVersion` matters only while a cluster moves over from `defineApplication`.
  *
+ * @throws TypeError if the state cannot be saved to a snapshot and restored unchanged.
+ */
+export function defineStateMachine<State extends object>(
+  state: State,
+  options: { readonly hashVersion?: number | undefined } = {},
+): ApplicationDefinition<State> {
+  return defineFromState(state, options.hashVersion ?? 0, true);
+}
+
+/**
+ * Like {@link defineStateMachine}, but the log holds the calls, and every member runs them. Handlers
+ * must be deterministic. Change `hashVersion` in a release that adds a field to the state.
+ *
+ * @deprecated Editing a handler changes the results of past commands. Use {@link defineStateMachine}.
  * @throws TypeError if the state cannot be saved to a snapshot and restored unchanged.
  */
 export function defineApplication<State extends object>(
   state: State,
   options: { readonly hashVersion?: number | undefined } = {},
 ): ApplicationDefinition<State> {
+  return defineFromState(state, options.hashVersion ?? 0, false);
+}
+
+function defineFromState<State extends object>(
+  state: State,
+  hashVersion: number,
+  logsEffects: boolean,
+): ApplicationDefinition<State> {
   const initialState = packData(state);
   if (isScalar(state) || dataKind(state) !== "Object") {
     throw new TypeError("the initial state must be a plain object, such as { count: 0 }");
   }
-  const hashVersion = options.hashVersion ?? 0;
-  const declaration = { initialState, hashVersion, command: new Map(), query: new Map() };
+  const declaration = {
+    initialState,
+    hashVersion,
+    logsEffects,
+    command: new Map(),
+    query: new Map(),
+  };
   return define(declaration) as ApplicationDefinition<State>;
 }
 

@@ -69,6 +69,8 @@ export interface NodeConfig extends EtcdConfig {
    * load it.
    */
   readonly app?: string;
+  /** How long a handler of `defineStateMachine` may run before its call fails. Default: 15,000. */
+  readonly handlerTimeoutMs?: number;
   /**
    * The length of a Raft tick. `heartbeatIntervalMs` and `electionTimeoutMs` must be multiples of
    * it.
@@ -262,6 +264,12 @@ const SETTING_SPECS: SettingSpecs = {
     flag: "app",
     help: "module that exports your own state machine; set on all members",
     ...FILE,
+  },
+  handlerTimeoutMs: {
+    flag: "handler-timeout-ms",
+    help: "time limit of a state machine's handler (default %s)",
+    ...wholeNumber("milliseconds", 100, 3_600_000),
+    default: 15_000,
   },
   clusterKey: {
     flag: "cluster-key",

@@ -1,8 +1,10 @@
 import { types } from "node:util";
+import { stateMachineCodeOf } from "@quorate/wire";
 import type { AnyApplication } from "../kv/application.ts";
 import { loadCopy, saveCopy } from "../kv/application-copy.ts";
 import { answersQueries } from "../kv/application-query.ts";
 import { loadsChunks } from "../kv/hosted-application.ts";
+import { LoggedMachine } from "../kv/logged-machine.ts";
 import { systemClock } from "../server/system-clock.ts";
 
 /** Text appended to the error "must be synchronous", by method name. */
@@ -28,6 +30,11 @@ const initialStates = new WeakMap<AnyApplication, Uint8Array[] | null>();
  */
 export async function claimApplication(application: AnyApplication): Promise<() => void> {
   validateApplication(application);
+  if (stateMachineCodeOf(application) !== null) {
+    throw new TypeError(
+      'the handlers of defineStateMachine run in a thread that loads their module: replace the option application with settings: { app: "./my-state-machine.js" }',
+    );
+  }
   if (claimedApplications.has(application)) {
     throw new TypeError(
       "this application object is in use by a running node: give each node its own",
@@ -40,7 +47,10 @@ export async function claimApplication(application: AnyApplication): Promise<() 
     claimedApplications.delete(application);
     throw error;
   }
-  return () => claimedApplications.delete(application);
+  return () => {
+    claimedApplications.delete(application);
+    if (application instanceof LoggedMachine) application.runner?.close();
+  };
 }
 
 /**

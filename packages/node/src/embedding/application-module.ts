@@ -1,10 +1,20 @@
 import { statSync } from "node:fs";
 import { pathToFileURL } from "node:url";
+import { stateMachineCodeOf } from "@quorate/wire";
 import { ConfigError } from "../config/config-error.ts";
 import type { AnyApplication } from "../kv/application.ts";
+import { memoryLimitBytes } from "../config/memory-quota.ts";
+import { importDefault, instantiate } from "../handlers/module-export.ts";
+import { ThreadRunner } from "../handlers/thread-runner.ts";
+import { type CallReplayer, LoggedMachine } from "../kv/logged-machine.ts";
+import { systemClock } from "../server/system-clock.ts";
 import { validateApplication } from "./application-claim.ts";
 
 const EXPORT_EXAMPLE = "export default () => new MyApplication()";
+const THREAD_REMEDY =
+  "the module is loaded in each thread, so open ports and files only if isMainThread of node:worker_threads is true";
+/** The share of the node's memory limit that a thread's heap may take. */
+const THREAD_HEAP_SHARE = 1 / 3;
 const LOAD_FAILURE_REMEDY = "run it with node to see where";
 /**
  * The value that `checkApplicationModule` throws to stop an import after the module is linked and
@@ -19,26 +29,25 @@ const LINK_SUCCESS_SENTINEL = "linked";
  */
 export async function loadApplication(path: string): Promise<AnyApplication> {
   await requireFile(path);
-  const module = await withConfigError(
-    path,
-    "failed to load",
-    LOAD_FAILURE_REMEDY,
-    () => import(pathToFileURL(path).href) as Promise<{ default?: { default?: unknown } }>,
+  const exported = await withConfigError(path, "failed to load", LOAD_FAILURE_REMEDY, () =>
+    importDefault(path),
   );
-  // If the module was compiled to CommonJS, its default export is at `module.default.default`.
-  const exported: unknown = module.default?.default ?? module.default;
-  return await withConfigError(
+  const application = await withConfigError(
     path,
     "does not provide an application",
     EXPORT_EXAMPLE,
     async () => {
-      if (exported === undefined) throw new Error("it has no default export");
-      const created =
-        typeof exported === "function" ? await (exported as () => unknown)() : exported;
-      validateApplication(created as AnyApplication);
-      return created as AnyApplication;
+      const created = (await instantiate(exported)) as AnyApplication;
+      validateApplication(created);
+      return created;
     },
   );
+  if (stateMachineCodeOf(application) === null) return application;
+  const runner = new ThreadRunner(path, systemClock, memoryLimitBytes() * THREAD_HEAP_SHARE);
+  await withConfigError(path, "failed to load in the handlers' thread", THREAD_REMEDY, () =>
+    runner.start(),
+  );
+  return new LoggedMachine({ replayer: application as CallReplayer, runner });
 }
 
 /**

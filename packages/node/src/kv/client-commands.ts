@@ -11,11 +11,13 @@ import type {
   ClientCommand,
   CommandEnvelope,
   KeyChange,
+  MachineEntry,
   BatchableChange,
   SessionCommand,
   StoreChange,
 } from "./commands/kv-command.ts";
 import type { ChangeResult, KvResult, StoreRefusal } from "./commands/kv-result.ts";
+import { STALE_DRAFT } from "./commands/kv-result.ts";
 import { hasFeature } from "./primitives/features.ts";
 import type { HostedApplication } from "./hosted-application.ts";
 import type { KvState } from "./state/kv-state.ts";
@@ -24,7 +26,8 @@ import { applyClientChange, refusedChange, replyToDuplicate } from "./store-chan
 import { countSteps } from "./transaction/transaction-check.ts";
 
 /** A command that writes to the store, or to the application (the user's own state machine). */
-type Change = KeyChange | StoreChange | (ApplicationCommand & CommandEnvelope);
+type Change = KeyChange | StoreChange | ApplicationChange;
+type ApplicationChange = (ApplicationCommand | MachineEntry) & CommandEnvelope;
 
 /**
  * The estimated CPU cost of decoding, validating, authorizing and replying to one command, or one
@@ -50,6 +53,9 @@ export class ClientCommands {
   }
 
   apply(command: ClientCommand & CommandEnvelope): KvResult {
+    if (command.kind === "machine" && command.step !== "outcome" && command.step !== "retry") {
+      return this.#refuseIfStale(command) ?? this.#applyToApplication(command).reply;
+    }
     this.#rights = this.#resolveRights(command.principal ?? null);
     return this.#applyWithCurrentRights(command);
   }
@@ -128,8 +134,10 @@ export class ClientCommands {
       case "leaseKeepAlive":
         return this.#renewLeases(command.leaseIds);
       case "application":
+      case "machine":
         return command.session === null || !hasFeature(this.#state, "commandSessions")
-          ? this.#applyChange({ ...command, session: null }).reply
+          ? (this.#refuseIfPermittedButStale(command) ??
+              this.#applyChange({ ...command, session: null }).reply)
           : this.#applyChangeOnce(command, command.session);
       case "changeAccess": {
         const refusal = this.#checkAccess(command);
@@ -178,7 +186,7 @@ export class ClientCommands {
   #applyChange(command: Change): AppliedChange {
     const refusal = this.#checkAccess(command);
     if (refusal !== null) return refusedChange(this.#state, refusal, this.#entry);
-    if (command.kind === "application") return this.#applyToApplication(command);
+    if (isForApplication(command)) return this.#applyToApplication(command);
     this.#state.setWriteAuthor(this.#rights);
     return applyClientChange(this.#state, command, this.#entry, this.#owner);
   }
@@ -208,9 +216,21 @@ export class ClientCommands {
     if (outstanding >= LIMITS.sessionWrites.value) {
       return { kind: "sessionFull", revision, outstanding };
     }
+    const stale = this.#refuseIfPermittedButStale(command);
+    if (stale !== null) return stale;
     const { storedResult, reply } = this.#applyChange(command);
     sessions.storeResponse(sessionId, serial, storedResult);
     return reply;
+  }
+
+  /** A denial comes first, because the sender would otherwise retry for ever. */
+  #refuseIfPermittedButStale(command: Change): KvResult | null {
+    const stale = isForApplication(command) ? this.#refuseIfStale(command) : null;
+    return stale !== null && this.#checkAccess(command) === null ? stale : null;
+  }
+
+  #refuseIfStale(command: ApplicationChange): KvResult | null {
+    return this.#application().accepts(command) ? null : this.#refusalResult(STALE_DRAFT);
   }
 
   /**
@@ -245,13 +265,16 @@ export class ClientCommands {
     return { kind: "leasesKept", revision, ttls, ...(refusals.size > 0 ? { refusals } : {}) };
   }
 
-  #applyToApplication(request: ApplicationCommand & CommandEnvelope): AppliedChange {
+  #applyToApplication(request: ApplicationChange): AppliedChange {
     const { revision, sessions } = this.#state;
     const { index, term } = this.#entry;
-    const answer = this.#application().apply(request.command, {
-      index,
-      timeMs: request.proposedAtMs ?? 0,
-    });
+    const answer =
+      request.kind === "machine"
+        ? this.#application().applyEntry(request)
+        : this.#application().apply(request.command, {
+            index,
+            timeMs: request.proposedAtMs ?? 0,
+          });
     if (answer !== null && request.session !== null) sessions.applicationReplies.add(index, answer);
     return {
       storedResult: { kind: "commandApplied", revision, at: { index, term } },
@@ -270,6 +293,10 @@ export class ClientCommands {
     state.access = access;
     return { kind: "accessChanged", revision: state.revision, accessRevision: access.revision };
   }
+}
+
+function isForApplication(command: Change): command is ApplicationChange {
+  return command.kind === "application" || command.kind === "machine";
 }
 
 function stepsIn(command: ClientCommand): number {
@@ -302,6 +329,7 @@ const RESULT_KINDS: Readonly<Record<Change["kind"], ChangeResult["kind"]>> = {
   leaseGrant: "leaseGranted",
   leaseRevoke: "leaseRevoked",
   application: "commandApplied",
+  machine: "commandApplied",
 };
 
 /**

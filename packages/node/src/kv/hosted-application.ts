@@ -12,6 +12,11 @@ import type { ApplicationErrorCode } from "./application-error.ts";
 import { ApplicationError } from "./application-error.ts";
 import type { AnyApplication, CommandContext, StreamingApplication } from "./application.ts";
 import { takesContext } from "./apply-signature.ts";
+import type { ApplicationCommand, MachineEntry } from "./commands/kv-command.ts";
+import { isLoggedState, LoggedMachine } from "./logged-machine.ts";
+
+const NEEDS_STATE_MACHINE =
+  "the cluster has moved to defineStateMachine, which cannot be undone: start this node with a module that uses it";
 
 type FailureHandler = (
   method: ApplicationErrorCode,
@@ -33,6 +38,8 @@ export class HostedApplication {
   savedBytes = 0;
   /** Incremented whenever the application's state may have changed. */
   changeCount = 0;
+  /** The application, if it comes from `defineStateMachine`. */
+  readonly machine: LoggedMachine | null;
   readonly #openSaves = new Set<ApplicationSave>();
   readonly #closeController = new AbortController();
   #loading: Promise<void> | null = null;
@@ -51,6 +58,7 @@ export class HostedApplication {
   constructor(application: AnyApplication, cost: ApplicationCost = new ApplicationCost()) {
     this.#costTracker = cost;
     this.#application = application;
+    this.machine = application instanceof LoggedMachine ? application : null;
     // oxlint-disable-next-line typescript/unbound-method -- Only its source is read.
     this.#takesContext = takesContext(application.apply);
   }
@@ -61,6 +69,31 @@ export class HostedApplication {
 
   get hasHash(): boolean {
     return this.#application.hash !== undefined;
+  }
+
+  /** What the log holds for a typed state machine. Null for the interface of bytes. */
+  get logged(): "calls" | "moving" | "effects" | null {
+    if (this.machine === null) return SCREEN_COMMAND in this.#application ? "calls" : null;
+    return this.machine.version > 0 ? "effects" : "moving";
+  }
+
+  /** Whether the command can take effect. A call cannot, once the log holds the state. */
+  accepts(command: ApplicationCommand | MachineEntry): boolean {
+    const { machine } = this;
+    if (command.kind === "application") return machine === null || machine.version === 0;
+    if (machine !== null) return command.step !== "retry" && machine.isOnBase(command);
+    // A move that never got as far as the state does not bind this member.
+    if (command.step === "barrier" || command.step === "part") return false;
+    throw (this.#failure ??= new ApplicationError("missing", NEEDS_STATE_MACHINE));
+  }
+
+  /** Applies an entry that {@link accepts} has passed, and returns its reply. */
+  applyEntry(entry: MachineEntry): Uint8Array | null {
+    const machine = this.machine as LoggedMachine;
+    if (entry.step === "barrier" || entry.step === "part") return machine.applyEntry(entry);
+    this.#cachedHash = null;
+    this.changeCount += 1;
+    return this.#costTracker.measureCommand(() => new Uint8Array(machine.applyEntry(entry)));
   }
 
   /**
@@ -89,6 +122,7 @@ export class HostedApplication {
    * called during a load.
    */
   validateCommand(command: Uint8Array): Uint8Array {
+    if (this.machine !== null) return this.machine.screenCall(command);
     const application = this.#application as {
       [SCREEN_COMMAND]?: (call: Uint8Array) => Uint8Array;
     };
@@ -206,6 +240,9 @@ export class HostedApplication {
       const joiner = new ChunkJoiner();
       for await (const chunk of chunks) joiner.add(chunk);
       const state = joiner.take();
+      if (this.logged === "calls" && isLoggedState(state)) {
+        throw (this.#failure ??= new ApplicationError("load", NEEDS_STATE_MACHINE));
+      }
       this.#callGuarded("load", () => application.load(state));
       return;
     }

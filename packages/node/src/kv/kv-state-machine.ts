@@ -4,6 +4,7 @@ import type {
   KeyValue,
   LeaseId,
   LogEntry,
+  Principal,
   SessionOperation,
   WatchEvent,
 } from "@quorate/wire";
@@ -67,6 +68,7 @@ const CHANGES_FREED_PER_NEW_CHANGE = 3;
  */
 const ENTRY_WORK = 20;
 const LIST_ITEM_WORK = 20;
+const NO_ENTRY: LogEntry = { index: 0, term: 0, kind: "command", data: new Uint8Array(0) };
 
 /** A lease and its keys. */
 export interface LeaseView extends Lease {
@@ -132,6 +134,28 @@ export class KvStateMachine implements StateMachine<KvResult> {
    */
   screenCommand(command: Uint8Array): Uint8Array {
     return this.#application?.validateCommand(command) ?? command;
+  }
+
+  get machine(): HostedApplication["machine"] {
+    return this.#application?.machine ?? null;
+  }
+
+  get stateMachineLog(): HostedApplication["logged"] {
+    return this.#application?.logged ?? null;
+  }
+
+  /** The size of a state machine's encoded state, when it was last compacted. */
+  get machineBytes(): number {
+    return this.machine?.journal?.imageBytes ?? 0;
+  }
+
+  /** Whether an application's command would now pass the checks of permissions and sessions. */
+  wouldApplyCommand(session: SessionOperation | null, principal: Principal | null): boolean {
+    const { clusterTimeMs } = this;
+    return this.#createClientCommands(NO_ENTRY).wouldApply(
+      { kind: "application", command: NO_ENTRY.data, session, principal, clusterTimeMs },
+      clusterTimeMs,
+    );
   }
 
   /** Read access to the application. Null if there is none, or while its state is half loaded. */
@@ -259,8 +283,10 @@ export class KvStateMachine implements StateMachine<KvResult> {
     await this.#application?.close();
   }
 
-  /** The size of the application's state when it was last saved or loaded. */
+  /** The size of the application's state now if that is known, or else when it was last saved or loaded. */
   get applicationBytes(): number {
+    const journal = this.machine?.journal ?? null;
+    if (journal !== null) return journal.imageBytes + journal.effectsBytes;
     return this.#application?.savedBytes ?? 0;
   }
 

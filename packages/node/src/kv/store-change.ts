@@ -4,6 +4,7 @@ import type { OwnerId } from "./access/rights.ts";
 import { hasFeature } from "./primitives/features.ts";
 import type {
   ApplicationCommand,
+  MachineEntry,
   KeyChange,
   StoreChange,
   TransactionChange,
@@ -107,7 +108,7 @@ export function refusedChange(
 export function replyToDuplicate(
   state: KvState,
   stored: ChangeResult,
-  command: KeyChange | StoreChange | ApplicationCommand,
+  command: KeyChange | StoreChange | ApplicationCommand | MachineEntry,
 ): KvResult {
   const { revision } = stored;
   if (stored.kind === "refused") {

@@ -1,7 +1,7 @@
 import type { Timer } from "../ports/clock.ts";
 import type { Forwarder } from "../service/forwarding/forwarder.ts";
 import type { ServiceDependencies } from "../service/member-parts.ts";
-import type { RequestContext } from "../service/request-context.ts";
+import { ownRequestContext, type RequestContext } from "../service/request-context.ts";
 
 /**
  * The delay before each attempt to transfer leadership. It is longer than the storage's retry
@@ -33,20 +33,8 @@ export class UnfitLeaderHandOver {
   #isStopped = false;
 
   constructor(node: Dependencies) {
-    const { nodeId: name, address } = node.identity;
     this.#node = node;
-    // This context is used to ask a voter for its status, to see whether it can write. Anonymous
-    // callers may not read the status, so ask as the admin. No credentials are needed, because
-    // peers trust the principal that a member attaches to a forwarded request.
-    const principal = { kind: "admin" } as const;
-    this.#statusRequestContext = {
-      caller: { name, address, isEncrypted: true, principal, node: null, via: null },
-      mayShareLogEntries: false,
-      allowsForwarding: false,
-      onHistoryUpdate: () => undefined,
-      whenWritable: (_request, build) => build(),
-      holdLaterRequests: () => () => undefined,
-    };
+    this.#statusRequestContext = ownRequestContext(node.identity);
   }
 
   /**

@@ -94,6 +94,7 @@ export function createHello(
     ...(knownMembers.isEmpty ? { isEmpty: true } : {}),
     ...(knownNodes === null ? {} : { acquaintances: knownNodes }),
     ...(replaces === undefined ? {} : { replaces }),
+    ...(node.store.machine === null ? {} : { appliesEffects: true }),
   };
 }
 

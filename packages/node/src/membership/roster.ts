@@ -77,6 +77,11 @@ export class Roster {
     return Math.min(NEWEST_LEVEL, ...levels) as StoreLevel;
   }
 
+  /** Whether every other member is connected, and its module uses `defineStateMachine`. */
+  allPeersApplyEffects(): boolean {
+    return this.#peers.every((id) => this.#node.transport.answerOf(id)?.appliesEffects === true);
+  }
+
   /**
    * Whether any member serves etcd's API. Null if unknown: no connected member does, but some are
    * disconnected. A peer reports its etcd URL in the Hello that it sends when it dials this node.

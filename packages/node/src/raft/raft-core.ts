@@ -146,6 +146,7 @@ export type LiveView = Pick<
   | "role"
   | "currentTerm"
   | "commitIndex"
+  | "lastLogIndex"
   | "durableIndex"
   | "configuration"
   | "configurationIndex"

@@ -61,6 +61,10 @@ function commandText(command: DecodedCommand): string {
       return `record that ${command.isServed ? "a" : "no"} member serves etcd's API`;
     case "beginEpoch":
       return "begin an epoch (a random id for this leader's term)";
+    case "machine":
+      return command.step === "outcome" || command.step === "retry"
+        ? `apply ${applicationText(command.label)}`
+        : `state machine: ${command.step}`;
     case "application":
       return `apply ${applicationText(command.command)}`;
     case "changeAccess":

@@ -99,6 +99,7 @@ export function buildStatus(node: Dependencies, measured: Measurements): NodeSta
     sessions: store.sessionCount,
     stateHash: store.stateHash(),
     skippedHashVersion: skippedHashVersion(node, measured),
+    stateMachineLog: store.stateMachineLog,
     differsFrom: node.storeMonitor.hashMismatchLeaderId,
     storeBytes: bytesAgainstQuota(store, config.storeLimits),
     storeMaxBytes: config.storeLimits.maxBytes,

@@ -316,6 +316,7 @@ export class NodeAssembly implements ServiceDependencies {
   async stop(): Promise<void> {
     this.faults?.beginStop();
     this.housekeeper.stop();
+    this.router.stop();
     this.#unfitLeaderHandOver.stop();
     this.disk.space.stop();
     this.watches.beginStop();
@@ -375,12 +376,11 @@ export class NodeAssembly implements ServiceDependencies {
   #createSecurity(): PortSecurity {
     const { config, identity, tls = null } = this.#options;
     const { clusterId } = identity;
-    const isSecure = config.security?.isSecure ?? false;
     return new PortSecurity({
       ...this.#options,
       clusterId,
       tls,
-      isSecure,
+      isSecure: config.security?.isSecure ?? false,
       flags: this.#securityFlags,
     });
   }

@@ -53,6 +53,7 @@ import { withNodeNameAndAddresses } from "./own-name.ts";
 import { StartupSnapshotLoader } from "./startup-snapshot-loader.ts";
 import { systemClock } from "./system-clock.ts";
 import { systemRandom } from "./system-random.ts";
+import { DEFINE_APPLICATION_WARNING } from "@quorate/wire";
 import { takesContext } from "../kv/apply-signature.ts";
 
 /** Optional hooks, and replacements for the system's clock and random source. */
@@ -182,6 +183,9 @@ async function openAndServe(
   const progress = new StartProgress(config.dataDirectory, clock);
   warnIfApplyGetsNoContext(application, log);
   const store = new KvStateMachine(application, clock);
+  if (store.stateMachineLog === "calls") {
+    log.warn({ code: "deprecated" }, DEFINE_APPLICATION_WARNING);
+  }
   const snapshotLoader = new StartupSnapshotLoader(store, clock, log);
   let isDirectoryOpen = false;
   try {

@@ -72,3 +72,21 @@ export interface RequestContext {
    */
   holdLaterRequests(): () => void;
 }
+
+/**
+ * The context in which a node asks a member for its status. Anonymous callers may not read that, so
+ * it asks as the admin. No credentials are needed, because peers trust the principal that a member
+ * attaches to a forwarded request.
+ */
+export function ownRequestContext(node: { nodeId: string; address: string }): RequestContext {
+  const { nodeId: name, address } = node;
+  const principal = { kind: "admin" } as const;
+  return {
+    caller: { name, address, isEncrypted: true, principal, node: null, via: null },
+    mayShareLogEntries: false,
+    allowsForwarding: false,
+    onHistoryUpdate: () => undefined,
+    whenWritable: (_request, build) => build(),
+    holdLaterRequests: () => () => undefined,
+  };
+}

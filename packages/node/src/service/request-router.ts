@@ -25,6 +25,7 @@ import { ReadPacer } from "./reads/read-pacer.ts";
 import { ReadRequests } from "./reads/read-requests.ts";
 import type { ScheduleRead } from "./reads/read-requests.ts";
 import type { Refusal } from "./refusal.ts";
+import { CommandEvaluator } from "./state-machine/command-evaluator.ts";
 import { StoreQuota } from "./writes/store-quota.ts";
 import type { WriteRequest } from "./writes/write-requests.ts";
 import { WriteRequests } from "./writes/write-requests.ts";
@@ -59,6 +60,8 @@ export class RequestRouter {
   readonly #queries: QueryRequests;
   readonly #readPacer: ReadPacer;
   readonly #writes: WriteRequests;
+  /** Null unless the application comes from `defineStateMachine`. */
+  readonly #commands: CommandEvaluator | null;
   readonly #leases: LeaseRequests;
   readonly #quota: StoreQuota;
   readonly #accessRequests: AccessRequests;
@@ -165,6 +168,10 @@ export class RequestRouter {
     this.#queries = new QueryRequests(node, this.#reads);
     this.#readPacer = new ReadPacer(store, clock);
     this.#writes = new WriteRequests(node);
+    this.#commands =
+      store.machine === null
+        ? null
+        : new CommandEvaluator(node, store.machine, this.#writeBytesLimiter);
     this.#leases = new LeaseRequests(node, this.#reads);
     this.#accessRequests = new AccessRequests(node, this.#writes);
   }
@@ -184,6 +191,10 @@ export class RequestRouter {
     this.#stopping = true;
   }
 
+  stop(): void {
+    this.#commands?.stop();
+  }
+
   get isStopping(): boolean {
     return this.#stopping;
   }
@@ -200,12 +211,14 @@ export class RequestRouter {
    */
   onStep(commitIndex: number): void {
     this.#leases.earlyRenewals.onStep(commitIndex);
+    this.#commands?.onStep();
   }
 
   /** Call when the caller has disconnected. */
   release(context: RequestContext): void {
     this.#applyCostLimiter.release(context);
     this.#writeBytesLimiter.release(context);
+    this.#commands?.release(context);
   }
 
   /** Calls `reply` once, now or later. */
@@ -345,15 +358,13 @@ export class RequestRouter {
     return this.#node.driver.live.role === "leader" ? this.#quota.check(request) : null;
   }
 
-  #propose(
-    request: WriteRequest,
-    reply: Reply,
-    { mayShareLogEntries }: RequestContext,
-    { principal }: Caller,
-  ): void {
+  #propose(request: WriteRequest, reply: Reply, context: RequestContext, caller: Caller): void {
     const refusal =
       this.#node.disk.writeRefusal() ?? this.#checkQuota(request) ?? this.#checkDiskSpace(request);
-    if (refusal === null) this.#writes.write(request, reply, mayShareLogEntries, principal);
-    else reply(errorReply(this.#node, request.requestId, refusal));
+    if (refusal !== null) reply(errorReply(this.#node, request.requestId, refusal));
+    else if (request.type === "Apply" && this.#commands?.logsCalls === false) {
+      const command = this.#writes.toMachineCommand(request, reply, context, caller);
+      if (command !== null) this.#commands.add(command);
+    } else this.#writes.write(request, reply, context.mayShareLogEntries, caller.principal);
   }
 }

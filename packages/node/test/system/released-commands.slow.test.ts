@@ -70,13 +70,13 @@ testWithRelease(
     await roll(released);
     await roll(today);
     await client.finishUpgrade();
-    await until("format 11", () =>
-      [...nodes.values()].every((node) => node.status().format === 11),
+    await until("format 12", () =>
+      [...nodes.values()].every((node) => node.status().format === 12),
     );
     await check();
     const next = count + 1;
     assert.equal(await loseReply(client, today), next);
     assert.equal(await loseReply(oldClient, today), "unknown");
-    await assert.rejects(run("a", released), /has format 11.*reads up to 9/u);
+    await assert.rejects(run("a", released), /has format 12.*reads up to 9/u);
   },
 );

@@ -69,7 +69,7 @@ test(
     await back.terminate("SIGTERM");
     back.launch({ program: FIRST, mayExit: true });
     await back.waitForExit();
-    assert.match(back.outputTail, /has format 11.*reads up to 2/u);
+    assert.match(back.outputTail, /has format 12.*reads up to 2/u);
     back.launch({ program: QUORATED });
     await writer.stop();
     await requireOneHash(cluster);
@@ -117,7 +117,7 @@ testWithRelease(
     await back.terminate("SIGTERM");
     back.launch({ program: old, mayExit: true });
     await back.waitForExit();
-    assert.match(back.outputTail, /has format 11.*reads up to 3/u);
+    assert.match(back.outputTail, /has format 12.*reads up to 3/u);
     back.launch({ program: QUORATED });
     await writer.stop();
     await requireOneHash(cluster);

@@ -209,6 +209,8 @@ const UNCHECKED_HELLO = t.message("Hello", 0x01, {
   requestLevel: t.nilAsMissing(t.optional(t.integer, 0)),
   /** From a node: it has the setting `slow`, so a client should wait ten times as long for it. */
   isSlow: t.nilAsMissing(t.flag),
+  /** From a node: its module uses `defineStateMachine`, so it can apply logged effects. */
+  appliesEffects: t.nilAsMissing(t.flag),
 });
 
 /**

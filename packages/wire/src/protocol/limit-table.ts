@@ -342,6 +342,15 @@ export const anonymousMessageBytes: Limit = {
   beyond: { etcd: "ResourceExhausted" },
 };
 
+/* ## State machines */
+
+export const commandEffectsBytes: Limit = {
+  value: 33_554_432,
+  unit: "bytes",
+  meaning: "the changes and result of a command, or an eighth of `store-max-bytes` if that is less",
+  beyond: { native: "invalid" },
+};
+
 /* ## Fault injection */
 
 export const faultRules: Limit = {

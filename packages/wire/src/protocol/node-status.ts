@@ -315,5 +315,10 @@ const STATUS = t.map("status", {
    * `applicationHash` would look as if the application had no `hash` method.
    */
   skippedHashVersion: t.defaulted(t.nullable(t.integer), null),
+  /**
+   * What the log holds for a typed state machine: `calls` with `defineApplication`. With
+   * `defineStateMachine` it is `moving` until the log holds the state, and then `effects`.
+   */
+  stateMachineLog: t.defaulted(t.nullable(t.identifier), null),
 });
 export const NODE_STATUS: t.Field<NodeStatus> = STATUS;

@@ -51,6 +51,7 @@ export function requiredPermissions(action: Action): RequiredPermission[] {
     case "compact":
       return [{ kind: "role", role: "operator" }];
     case "application":
+    case "machine":
       return [{ kind: "role", role: "application" }];
     case "changeAccess":
       return [{ kind: "role", role: "root" }];

@@ -138,7 +138,13 @@ export function isClientWrite(data: Uint8Array): boolean {
   const version = data[offset];
   if (version === 4) return true;
   const kind = (version === 3 ? STORE_COMMAND_KINDS : VERSION_2_KINDS)[(data[offset + 1] ?? 0) - 1];
-  return kind === "put" || kind === "delete" || kind === "txn" || kind === "application";
+  return (
+    kind === "put" ||
+    kind === "delete" ||
+    kind === "txn" ||
+    kind === "application" ||
+    kind === "machine"
+  );
 }
 
 /**

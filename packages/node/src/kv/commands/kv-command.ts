@@ -90,6 +90,27 @@ export interface ApplicationCommand {
   readonly command: Uint8Array;
 }
 
+/** An entry of a state machine whose handlers run only on the leader. Requires store level 11. */
+export interface MachineEntry {
+  readonly kind: "machine";
+  /**
+   * The first three are the leader's own, and need no principal.
+   * - `barrier` precedes each draft, and drops the parts of an unfinished body.
+   * - `part` holds a piece of a body that is too large for one entry.
+   * - `state` holds the state from which effects begin.
+   * - `outcome` holds a command's reply and effects.
+   * - `retry` never takes effect. It gets the session's reply, or the sender's refusal.
+   */
+  readonly step: "barrier" | "part" | "state" | "outcome" | "retry";
+  /** The number of states and outcomes before the one that this body belongs to. */
+  readonly base: number;
+  /** How many bytes of the body came in earlier parts. */
+  readonly offset: number;
+  /** The call or its name, for display only. */
+  readonly label: Uint8Array;
+  readonly body: Uint8Array;
+}
+
 /** Atomically changes users, roles and security settings. Requires store level 5. */
 export interface AccessCommand {
   readonly kind: "changeAccess";
@@ -121,6 +142,7 @@ export type ClientCommand =
   | SessionCommand
   | LeaseKeepAlive
   | ApplicationCommand
+  | MachineEntry
   | AccessCommand;
 
 /** A node's state hash at a log index. It must be equal on all nodes. */

@@ -22,6 +22,12 @@ export interface StoreRefusal {
   readonly compactRevision?: number;
 }
 
+/** No session remembers this refusal, so the command's retry runs afresh. */
+export const STALE_DRAFT: StoreRefusal = {
+  code: "notReady",
+  message: "the leader must run the command again on the current state; retry",
+};
+
 /**
  * The result of a change, as saved in the client's session. A retry of a change that was already
  * applied is called a duplicate, and is answered from the saved result. `revision` is the store's

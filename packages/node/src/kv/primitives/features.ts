@@ -3,9 +3,9 @@
  * accepts. Once every member supports a newer level, a log entry switches the cluster to that
  * level, unless an operator has put the upgrade on hold. The level never decreases.
  */
-export type StoreLevel = 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10;
+export type StoreLevel = 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11;
 
-export const NEWEST_LEVEL: StoreLevel = 10;
+export const NEWEST_LEVEL: StoreLevel = 11;
 
 /** The level that introduces each feature. Level 1 has single-key operations and sessions. */
 const FEATURES = {
@@ -45,6 +45,8 @@ const FEATURES = {
   commandSessions: 9,
   /** The log has a compact encoding for a compare-and-swap transaction on one key. */
   guardedWrites: 10,
+  /** The log can hold what a state machine's commands did, instead of their calls. */
+  loggedEffects: 11,
 } as const;
 
 export type Feature = keyof typeof FEATURES;

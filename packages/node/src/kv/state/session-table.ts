@@ -180,6 +180,9 @@ export class SessionTable {
   wouldAccept({ sessionId, serial, ackedBelow }: SessionOperation, clusterTimeMs: number): boolean {
     const session = this.#find(sessionId);
     if (session === undefined || session.lastActiveMs + session.ttlMs < clusterTimeMs) return false;
+    if (session.responses.size < LIMITS.sessionWrites.value) {
+      return serial >= session.ackedBelow && session.responses.get(serial) === undefined;
+    }
     const unacknowledged = [...session.responses.entries()].filter(
       ([storedSerial]) => storedSerial >= ackedBelow,
     );

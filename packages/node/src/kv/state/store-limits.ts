@@ -32,7 +32,14 @@ export interface StoreLimits {
 interface StoreSize {
   readonly payloadBytes: number;
   readonly keyCount: number;
+  readonly machineBytes?: number;
 }
+
+/**
+ * A state machine's encoded state counts this many times against the quota, because it is decoded
+ * for the draft, for queries and for compaction.
+ */
+export const MACHINE_QUOTA_FACTOR = 8;
 
 /**
  * The size that counts against `limits.maxBytes`. Old versions do not count, because they are
@@ -42,7 +49,10 @@ export function bytesAgainstQuota(
   store: StoreSize,
   { keyMinBytes = 0 }: Pick<StoreLimits, "keyMinBytes">,
 ): number {
-  return Math.max(store.payloadBytes, store.keyCount * keyMinBytes);
+  return (
+    Math.max(store.payloadBytes, store.keyCount * keyMinBytes) +
+    MACHINE_QUOTA_FACTOR * (store.machineBytes ?? 0)
+  );
 }
 
 /** The memory that old versions take, including a fixed overhead per version. */

@@ -85,6 +85,7 @@ export class SessionLedger {
         return expected.kind === "first";
       }
       case "application":
+      case "machine":
         // An application command renews its session. Its deduplication is checked by the simulated
         // application, not here.
         if (command.session !== null) {

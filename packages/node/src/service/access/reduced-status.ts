@@ -20,6 +20,7 @@ export function reducedStatus(status: NodeStatus): NodeStatus {
     softwareVersion,
     format: status.format ?? null,
     newestFormat: status.newestFormat ?? null,
+    stateMachineLog: status.stateMachineLog ?? null,
     isUpgradeHeld: status.isUpgradeHeld ?? false,
     address,
     retired,

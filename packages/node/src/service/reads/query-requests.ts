@@ -5,6 +5,7 @@ import type { AccessControl } from "../access/access-control.ts";
 import type { ServiceDependencies } from "../member-parts.ts";
 import type { Refusal } from "../refusal.ts";
 import type { Caller, RequestContext } from "../request-context.ts";
+import { QueryEvaluator } from "../state-machine/query-evaluator.ts";
 import { describeMissingWrite } from "../writes/missing-writes.ts";
 import { QUERY_WORK_PER_MS, QueryWaiters } from "./query-waiters.ts";
 import { ReadPacer } from "./read-pacer.ts";
@@ -51,6 +52,7 @@ export class QueryRequests {
    * `ReadPacer`, so that they do not wait behind slow queries.
    */
   readonly #pacer: ReadPacer;
+  readonly #threadQueries: QueryEvaluator;
   #lastSeenChangeCount = 0;
 
   constructor(node: Dependencies, reads: ReadRequests) {
@@ -58,6 +60,7 @@ export class QueryRequests {
     this.#reads = reads;
     this.#appliedIndexWaits = new RevisionWaits(node.clock);
     this.#answerWaiters = new QueryWaiters(node);
+    this.#threadQueries = new QueryEvaluator(node);
     this.#pacer = new ReadPacer(this.#workCounter, node.clock);
   }
 
@@ -101,6 +104,7 @@ export class QueryRequests {
     const { clock, telemetry } = this.#node;
     const { request, context, deadlineMs, done } = query;
     this.#pacer.scheduleRead(request, context, () => {
+      if (this.#runsInThread) return this.#serveInThread(query);
       const beganMs = clock.nowMs();
       const result = this.#evaluate(query);
       const nowMs = clock.nowMs();
@@ -113,11 +117,42 @@ export class QueryRequests {
     });
   }
 
+  get #runsInThread(): boolean {
+    const { machine, isLoading } = this.#node.store;
+    return machine?.dependsOnCalls === false && !isLoading;
+  }
+
+  #serveInThread(query: PendingQuery): void {
+    const { access, clock, store, telemetry } = this.#node;
+    const { request, context, caller, deadlineMs, done } = query;
+    const refusal = access.policy.authorize(request, caller) ?? this.#checkStaleness(request);
+    if (refusal !== null) return done(refusal);
+    this.#threadQueries.add({
+      owner: context,
+      call: request.query,
+      retry: () => this.#serve(query),
+      done: (answer, { revision, appliedIndex, changeCount }) => {
+        // The query may have waited for the thread, and then read a state from after a revocation.
+        const denial = access.policy.authorize(request, caller);
+        if (denial !== null) return done(denial);
+        const { requestId } = request;
+        const reply: QueryReply = { type: "QueryReply", requestId, revision, appliedIndex, answer };
+        const waitMs = deadlineMs - clock.nowMs();
+        if (answer !== null || waitMs <= 0) {
+          telemetry.noteRead();
+          return done(reply);
+        }
+        this.#waitForAnswer(query, reply, waitMs);
+        if (store.queryable?.changeCount !== changeCount) this.#answerWaiters.recheck();
+      },
+    });
+  }
+
   #waitForAnswer(query: PendingQuery, emptyReply: QueryReply | Refusal, waitMs: number): void {
     const { request, context, done } = query;
     const cancelWait = this.#answerWaiters.add(waitMs, {
       connection: context,
-      isReady: () => !isUnanswered(this.#evaluate(query)),
+      isReady: () => this.#runsInThread || !isUnanswered(this.#evaluate(query)),
       // `isReady` discards the answer, and `#serve` computes it again when the client can receive
       // it. Otherwise the answers of all waiting queries would be in memory at once.
       done: (isReady) => (isReady ? this.#serve(query) : done(emptyReply)),

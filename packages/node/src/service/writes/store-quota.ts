@@ -81,10 +81,10 @@ export class StoreQuota {
       return this.#checkUnfreedVersions(request);
     }
     if (!growsStore(request)) return null;
-    const isFullByKeyCount = this.#store.payloadBytes < maxBytes;
+    const isFullByKeyCount = bytesAgainstQuota(this.#store, {}) < maxBytes;
     const remedy = isFullByKeyCount
       ? `each key counts as ${keyMinBytes} bytes under the node's memory limit, so delete keys`
-      : "delete keys";
+      : `delete keys${this.#store.machineBytes > 0 ? ", or shrink the state machine's state" : ""}`;
     const message =
       `the store has reached its limit of ${maxBytes} bytes (the nodes' setting store-max-bytes): ${remedy}; ` +
       "reads and deletes still work";

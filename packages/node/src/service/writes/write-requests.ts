@@ -46,6 +46,8 @@ import {
 } from "./excessive-work.ts";
 import type { Refusal } from "../refusal.ts";
 import { keySizeRefusal } from "../refusal.ts";
+import type { Caller } from "../request-context.ts";
+import type { Command } from "../state-machine/command.ts";
 
 type BatchableRequest = PutRequest | DeleteRequest | TxnRequest;
 
@@ -114,6 +116,34 @@ export class WriteRequests {
     if (refusal !== null) reply(errorReply(this.#node, request.requestId, refusal));
     else if (allowsBatching && this.#canBatch(request)) this.#addToBatch(request, reply, principal);
     else this.#proposeAlone(request, reply, principal);
+  }
+
+  /** Prepares a request for the leader's handlers. Returns null if it has refused the request. */
+  toMachineCommand(
+    request: ApplyRequest,
+    reply: ReplyCallback,
+    connection: object,
+    { address, principal }: Caller,
+  ): Command | null {
+    const { requestId } = request;
+    const refuse = (refusal: Refusal): void => reply(errorReply(this.#node, requestId, refusal));
+    const invalid = validateWrite(request);
+    if (invalid !== null) {
+      refuse(invalid);
+      return null;
+    }
+    this.flush();
+    const pendingWrite = { reply, requestId, leaseId: "", proposedAtMs: this.#node.clock.nowMs() };
+    return {
+      owner: principal?.kind === "user" ? principal.name : "",
+      connection,
+      address,
+      principal,
+      session: sessionOf(request),
+      call: new Uint8Array(request.command),
+      done: (outcome) => this.#replyWithOutcome(pendingWrite, outcome),
+      refuse,
+    };
   }
 
   /**

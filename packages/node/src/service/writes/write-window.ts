@@ -94,6 +94,11 @@ export class WriteWindow {
     return this.#logGrowthAllowance.tryAdmit(address, sizeBytes);
   }
 
+  /** Counts a command's effects against the log's growth. Returns false if they must wait. */
+  tryGrowLog(address: string, sizeBytes: number): boolean {
+    return this.#logGrowthAllowance.tryAdmit(address, sizeBytes);
+  }
+
   /**
    * Proposes the write now, or queues it. The queues need no size limit of their own, because each
    * request is charged to the node's memory budget until it is answered.

@@ -5,12 +5,12 @@
 export const FORMAT_FIRST_RELEASE = 2;
 
 /**
- * The highest data directory format that this release can open. Formats 3 to 11 have the same
+ * The highest data directory format that this release can open. Formats 3 to 12 have the same
  * tables as format 2, and differ only in which state machine commands the log may contain: format N
  * allows the commands of version N - 1. Raising the format makes an older release refuse the
  * directory, instead of skipping commands that it does not know.
  */
-export const FORMAT_NEWEST = 11;
+export const FORMAT_NEWEST = 12;
 
 export const DATABASE_FILE = "raft.db";
 

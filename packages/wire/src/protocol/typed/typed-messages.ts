@@ -51,7 +51,10 @@ export type TypedStatus = (typeof STATUSES)[number];
  * @throws TypeError if the value is not plain data.
  */
 export function packData(value: unknown, options?: FlattenOptions): Uint8Array {
-  const cells = flatten(value, options);
+  return packCells(flatten(value, options));
+}
+
+export function packCells(cells: readonly unknown[]): Uint8Array {
   const frames: Uint8Array[] = [];
   for (let at = 0; at < cells.length; at += CELLS_PER_FRAME) {
     frames.push(packFrame(cells.slice(at, at + CELLS_PER_FRAME), Infinity));
@@ -61,6 +64,10 @@ export function packData(value: unknown, options?: FlattenOptions): Uint8Array {
 
 /** @throws Error if the bytes are malformed. */
 export function unpackData(bytes: Uint8Array): unknown {
+  return unflatten(unpackCells(bytes));
+}
+
+export function unpackCells(bytes: Uint8Array): unknown[] {
   const buffer = asBuffer(bytes);
   const cells: unknown[] = [];
   for (let at = 0; at < buffer.length;) {
@@ -68,7 +75,7 @@ export function unpackData(bytes: Uint8Array): unknown {
     at = start + buffer.readUInt32BE(at);
     for (const cell of unpackFields(buffer.subarray(start, at))) cells.push(cell);
   }
-  return unflatten(cells);
+  return cells;
 }
 
 export function isCallName(name: unknown): boolean {

@@ -30,7 +30,7 @@ export type DataKind = (typeof KINDS)[number];
 
 export interface FlattenOptions {
   /** Maps wrappers, such as proxies, to their underlying objects. */
-  readonly originals?: ReadonlyMap<unknown, object>;
+  readonly originals?: Pick<ReadonlyMap<unknown, object>, "get">;
   /**
    * Called for each underlying object found in `originals`. If it returns true, the cell refers to
    * that object instead of copying it. Such cells can be unflattened, but not serialized.

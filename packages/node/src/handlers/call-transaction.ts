@@ -1,0 +1,123 @@
+import { encodeTypedReply, flatten, type FlattenOptions } from "@quorate/wire";
+import { ArrayOverlay } from "./array-overlay.ts";
+import { encodeEffects, isCollection, isLeaf, type Leaf, type Place } from "./effects.ts";
+import { CollectionOverlay, ObjectOverlay } from "./keyed-overlay.ts";
+import type { Overlay, OverlayOwner } from "./overlay.ts";
+import { copyLeaf, itemsOf, StoredObjects } from "./stored-objects.ts";
+
+/**
+ * One call's access to the state. Its changes go to overlays, and the state changes only when their
+ * encoded effects are applied. So a failed call has nothing to undo, and the leader's draft cannot
+ * differ from what the log says.
+ */
+export class CallTransaction implements OverlayOwner {
+  isReadOnly = false;
+  /** Each overlay, by its base and by its view. */
+  readonly #overlays = new Map<unknown, Overlay>();
+  readonly #changed = new Set<Overlay>();
+  readonly #leaves: Overlay[] = [];
+  #stored: StoredObjects | undefined;
+  #isClosed = false;
+
+  view(value: unknown, parent: Place | null = null, key?: unknown): unknown {
+    if (typeof value !== "object" || value === null) return value;
+    let overlay = this.#overlays.get(value);
+    if (overlay === undefined) {
+      overlay = this.#createOverlay(value, parent, key);
+      this.#overlays.set(value, overlay).set(overlay.view, overlay);
+    }
+    return overlay.view;
+  }
+
+  beforeRead(): void {
+    if (this.#isClosed) throw new TypeError("the state was used after its handler had returned");
+  }
+
+  beforeWrite(overlay: Overlay, stored?: unknown): void {
+    this.beforeRead();
+    if (this.isReadOnly) throw new TypeError("a query must not change the state");
+    this.#changed.add(overlay);
+    if (typeof stored !== "object" || stored === null) return;
+    (this.#stored ??= new StoredObjects((value) => this.#overlays.has(value))).add(stored);
+  }
+
+  /** Call when the handler has returned. No proxy has seen the changes to dates and bytes. */
+  collectLeaves(): void {
+    for (const leaf of this.#leaves) {
+      if (!hasSameContents(leaf.base as Leaf, leaf.view as Leaf)) this.beforeWrite(leaf);
+    }
+  }
+
+  /** @throws TypeError if the result is not plain data. */
+  encodeReply(result: unknown): Uint8Array {
+    return encodeTypedReply("ok", result, this.#withChanges());
+  }
+
+  /** @throws TypeError if the handler has stored something other than plain data. */
+  encodeEffects(): Uint8Array {
+    const patches = [...this.#changed].flatMap((overlay) => overlay.patches());
+    return encodeEffects(patches, this.#overlays);
+  }
+
+  /** Whether the call stores more than it removes. This visits all that is stored or removed. */
+  growsState(): boolean {
+    const changed = [...this.#changed];
+    const stored = changed.flatMap((overlay) => overlay.patches()).flatMap(itemsOf);
+    const dropped = changed.flatMap((overlay) => overlay.dropped());
+    return (
+      weigh(stored, { originals: { get: (one) => this.#overlays.get(one)?.base } }) >
+      weigh(dropped, {})
+    );
+  }
+
+  close(): void {
+    this.#stored?.restore();
+    this.#isClosed = true;
+  }
+
+  /** Makes `flatten` see the state as the handler left it. */
+  #withChanges(): FlattenOptions {
+    const copies = new Map<Overlay, object>();
+    const get = (value: unknown): object | undefined => {
+      const overlay = this.#overlays.get(value);
+      if (overlay === undefined || !this.#changed.has(overlay)) return overlay?.base;
+      if (!copies.has(overlay)) copies.set(overlay, overlay.copy());
+      return copies.get(overlay);
+    };
+    return { originals: { get } };
+  }
+
+  #createOverlay(base: object, parent: Place | null, key: unknown): Overlay {
+    if (Array.isArray(base)) return new ArrayOverlay(this, base, parent, key);
+    if (isCollection(base)) return new CollectionOverlay(this, base, parent, key);
+    if (!isLeaf(base)) return new ObjectOverlay(this, base, parent, key);
+    // Native code accepts no proxy for a Date or for bytes, so the handler gets a copy.
+    const view = copyLeaf(base);
+    const leaf: Overlay = {
+      base,
+      view,
+      parent,
+      key,
+      patches: () => [[base, copyLeaf(view)]],
+      dropped: () => [],
+      copy: () => view,
+    };
+    this.#leaves.push(leaf);
+    return leaf;
+  }
+}
+
+function hasSameContents(a: Leaf, b: Leaf): boolean {
+  return a instanceof Date
+    ? Object.is(Number(a), Number(b))
+    : Buffer.compare(a, b as Uint8Array) === 0;
+}
+
+/** Approximate bytes. All numbers weigh the same, so that counting up is no growth. */
+function weigh(values: unknown[], options: FlattenOptions): number {
+  return flatten(values, { ...options, isChecked: true }).reduce<number>((sum, cell) => {
+    const content: unknown = Array.isArray(cell) ? cell[1] : cell;
+    const hasLength = typeof content === "string" || content instanceof Uint8Array;
+    return sum + 8 + (hasLength ? content.length : 0);
+  }, 0);
+}

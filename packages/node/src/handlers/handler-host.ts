@@ -1,0 +1,137 @@
+import { inspect } from "node:util";
+import { readCallName, readReplyStatus, type StateMachineCode, unpackData } from "@quorate/wire";
+import { CallTransaction } from "./call-transaction.ts";
+import { applyEffects, NO_EFFECTS, type Root } from "./effects.ts";
+import type { Batch, BatchResult, CallKind, CommandTerms } from "./handler-runner.ts";
+import { encodeOutcome } from "./outcome.ts";
+import { splitRecords } from "./records.ts";
+
+/** A batch ends once its results reach this size, so that backpressure can act between batches. */
+const RESULTS_MAX_BYTES = 256 * 1024;
+const STACK_MAX_LENGTH = 4000;
+const NO_ANSWER = new Uint8Array(0);
+
+type Failures = { name: string; stack: string }[];
+
+/** Runs a module's handlers on decoded copies of the state. */
+export class HandlerHost {
+  readonly #code: StateMachineCode;
+  readonly #initialFields: readonly [string, unknown][];
+  readonly #copies: Record<CallKind, Root | null> = { command: null, query: null };
+
+  constructor(code: StateMachineCode) {
+    this.#code = code;
+    this.#initialFields = Object.entries(unpackData(code.initialState) as object);
+  }
+
+  dropDraft(): void {
+    this.#copies.command = null;
+  }
+
+  /** @param mayRun Called before each call. It ends the batch by returning false. */
+  run(batch: Batch, mayRun: (position: number) => boolean = () => true): BatchResult {
+    const { kind, image, commands } = batch;
+    if (image !== null) {
+      // Let the old copy be collected while the new one is built.
+      this.#copies[kind] = null;
+      this.#copies[kind] = unpackData(image) as Root;
+    }
+    const root = this.#copies[kind];
+    if (root === null) return { kind: "stateLost" };
+    for (const effects of splitRecords(batch.effects)) applyEffects(root, effects);
+    const results: Uint8Array[] = [];
+    const failures: Failures = [];
+    let sizeBytes = 0;
+    for (const [position, call] of batch.calls.entries()) {
+      if (sizeBytes >= RESULTS_MAX_BYTES || !mayRun(position)) break;
+      const terms =
+        commands === undefined ? null : { ...commands, index: commands.index + position };
+      const result = this.#runCall(root, call, terms, failures);
+      results.push(result);
+      sizeBytes += result.length;
+    }
+    return { kind: "ran", results, failures };
+  }
+
+  #runCall(
+    root: Root,
+    call: Uint8Array,
+    terms: CommandTerms | null,
+    failures: Failures,
+  ): Uint8Array {
+    let effects = NO_EFFECTS;
+    let thrown: unknown;
+    const reply = this.#code.run(terms === null ? "query" : "command", call, (handler) => {
+      const transaction = new CallTransaction();
+      try {
+        const state = this.#openState(root, transaction, terms === null);
+        const context = terms === null ? undefined : { index: terms.index, timeMs: terms.timeMs };
+        const result = handler(state, context);
+        transaction.collectLeaves();
+        if (terms === null && (result ?? null) === null) return NO_ANSWER;
+        const encoded = transaction.encodeReply(result);
+        if (terms !== null) effects = effectsWithinLimits(transaction, encoded, terms);
+        return encoded;
+      } catch (error) {
+        thrown = error;
+        throw error;
+      } finally {
+        transaction.close();
+      }
+    });
+    if (readReplyStatus(reply) === "failed") {
+      failures.push({ name: readCallName(call), stack: describeThrown(thrown) });
+    }
+    if (terms === null) return reply;
+    applyEffects(root, effects);
+    return encodeOutcome(reply, effects);
+  }
+
+  /**
+   * Adds the fields that no earlier version of the module has declared. They are logged with the
+   * first command that succeeds.
+   */
+  #openState(root: Root, transaction: CallTransaction, isQuery: boolean): unknown {
+    const view = transaction.view(root) as Root;
+    for (const [field, value] of this.#initialFields) {
+      if (root[0].includes(field)) continue;
+      view[0].push(field);
+      if (!Object.hasOwn(root[1], field)) {
+        view[1][field] = isQuery ? transaction.view(value) : value;
+      }
+    }
+    transaction.isReadOnly = isQuery;
+    return view[1];
+  }
+}
+
+function effectsWithinLimits(
+  transaction: CallTransaction,
+  reply: Uint8Array,
+  { outcomeMaxBytes, isFull }: CommandTerms,
+): Uint8Array {
+  const effects = transaction.encodeEffects();
+  const sizeBytes = effects.length + reply.length;
+  if (sizeBytes > outcomeMaxBytes) {
+    throw new RangeError(
+      `its changes and result take ${sizeBytes} bytes, and the limit is ${outcomeMaxBytes}: split the work into several commands`,
+    );
+  }
+  if (isFull && transaction.growsState()) {
+    throw new RangeError(
+      "it would grow the state, which has reached its limit: delete something, or raise the nodes' memory limit or their setting store-max-bytes",
+    );
+  }
+  return effects;
+}
+
+/** An error's properties are left out, because they may hold the state. */
+export function describeThrown(thrown: unknown): string {
+  try {
+    const text = thrown instanceof Error ? String(thrown.stack) : inspect(thrown, { depth: 0 });
+    if (text.length <= STACK_MAX_LENGTH) return text;
+    return `${text.slice(0, STACK_MAX_LENGTH / 2)}…${text.slice(-STACK_MAX_LENGTH / 2)}`;
+  } catch {
+    return "a value that cannot be printed";
+  }
+}

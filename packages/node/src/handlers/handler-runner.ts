@@ -1,0 +1,57 @@
+import type { EncodedState } from "./effects.ts";
+
+export type CallKind = "command" | "query";
+
+/**
+ * Calls to run in order. Commands and queries each have their own copy of the state. That of the
+ * commands, the draft, is ahead by the commands that are not committed yet.
+ */
+export interface Batch {
+  readonly kind: CallKind;
+  /** Replaces the copy. Null keeps the one that the previous batch of this kind left. */
+  readonly image: Uint8Array | null;
+  /** Records of effects to apply to the copy first. */
+  readonly effects: Uint8Array;
+  readonly calls: readonly Uint8Array[];
+  /** How long each call may take. */
+  readonly timeoutMs: number;
+  /** Absent for queries. */
+  readonly commands?: CommandTerms;
+}
+
+export interface CommandTerms {
+  /** The `index` that the first command gets. */
+  readonly index: number;
+  readonly timeMs: number;
+  readonly outcomeMaxBytes: number;
+  /** Whether a command fails if it grows the state. */
+  readonly isFull: boolean;
+}
+
+export type BatchResult =
+  | {
+      readonly kind: "ran";
+      /**
+       * For at least the first call: a command's outcome, or a query's reply, which is empty if it
+       * has no answer.
+       */
+      readonly results: readonly Uint8Array[];
+      /** The exceptions of handlers, other than refusals. */
+      readonly failures: readonly { readonly name: string; readonly stack: string }[];
+    }
+  /** The call at `position` ended the thread. The batch's results and its copy of the state are gone. */
+  | { readonly kind: "interrupted"; readonly position: number; readonly reason: string }
+  /** There is no copy to keep, so the batch needs an image. */
+  | { readonly kind: "stateLost" };
+
+/** Does a state machine's slow work away from Raft's thread. The simulator replaces it. */
+export interface HandlerRunner {
+  /** Batches of one kind run one at a time, in order. */
+  run(batch: Batch, done: (result: BatchResult) => void): void;
+  /** Frees the draft, after the batches that were passed so far. */
+  dropDraft(): void;
+  /** Computes `compactState`. */
+  compact(state: EncodedState, done: (image: Uint8Array | Error) => void): void;
+  /** No callback is called afterwards. */
+  close(): void;
+}

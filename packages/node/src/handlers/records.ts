@@ -1,0 +1,28 @@
+/** A list of byte strings in one buffer. Each record is `u32 length | bytes`. */
+export const RECORD_HEADER_BYTES = 4;
+
+/** The result owns its memory, so posting it to a thread copies nothing else. */
+export function joinRecords(records: readonly Uint8Array[]): Uint8Array {
+  const sizeBytes = records.reduce((sum, { length }) => sum + RECORD_HEADER_BYTES + length, 0);
+  const joined = Buffer.allocUnsafeSlow(sizeBytes);
+  let at = 0;
+  for (const record of records) at = writeRecord(joined, at, record);
+  return joined;
+}
+
+/** Returns the offset after the record. */
+export function writeRecord(buffer: Buffer, at: number, record: Uint8Array): number {
+  const start = buffer.writeUInt32BE(record.length, at);
+  buffer.set(record, start);
+  return start + record.length;
+}
+
+/** Yields views of `joined`. */
+export function* splitRecords(joined: Uint8Array): Generator<Uint8Array, void> {
+  const view = new DataView(joined.buffer, joined.byteOffset, joined.length);
+  for (let at = 0; at < joined.length;) {
+    const start = at + RECORD_HEADER_BYTES;
+    at = start + view.getUint32(at);
+    yield joined.subarray(start, at);
+  }
+}

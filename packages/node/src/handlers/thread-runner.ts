@@ -1,0 +1,75 @@
+import { Worker } from "node:worker_threads";
+import type { Clock } from "../ports/clock.ts";
+import type { EncodedState } from "./effects.ts";
+import type { Batch, BatchResult, CallKind, HandlerRunner } from "./handler-runner.ts";
+import type { ThreadData } from "./thread-messages.ts";
+import { WatchedThread } from "./watched-thread.ts";
+
+/**
+ * Runs commands and queries in a thread each. A client sends a slow query to every member in turn,
+ * so in a shared thread it would hold up the cluster's commands.
+ */
+export class ThreadRunner implements HandlerRunner {
+  readonly #threads: Record<CallKind, WatchedThread>;
+  readonly #heapMaxBytes: number;
+  readonly #workers = new Set<Worker>();
+  #isClosed = false;
+
+  /** @param heapMaxBytes For each thread. Infinity leaves it to Node.js. */
+  constructor(path: string, clock: Clock, heapMaxBytes: number) {
+    this.#heapMaxBytes = heapMaxBytes;
+    const create = (name: string): WatchedThread =>
+      new WatchedThread(clock, (progress) => this.#startWorker(name, { path, progress }));
+    this.#threads = { command: create("commands"), query: create("queries") };
+  }
+
+  async start(): Promise<void> {
+    try {
+      await Promise.all(Object.values(this.#threads).map((thread) => thread.start()));
+    } catch (error) {
+      this.close();
+      throw error;
+    }
+  }
+
+  run(batch: Batch, done: (result: BatchResult) => void): void {
+    this.#threads[batch.kind].run(batch, done);
+  }
+
+  dropDraft(): void {
+    this.#threads.command.dropDraft();
+  }
+
+  /** Uses a thread without the module, so that no handler can delay or affect the image. */
+  compact(state: EncodedState, done: (image: Uint8Array | Error) => void): void {
+    if (this.#isClosed) return;
+    let result: Uint8Array | Error = new Error("its thread exited");
+    const worker = this.#startWorker("compaction", state);
+    worker.on("message", (image: Uint8Array) => (result = image));
+    worker.on("error", (error: Error) => (result = error));
+    worker.once("exit", () => {
+      if (!this.#isClosed) done(result);
+    });
+    worker.unref();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const thread of Object.values(this.#threads)) thread.close();
+    for (const worker of this.#workers) void worker.terminate();
+  }
+
+  #startWorker(name: string, workerData: ThreadData): Worker {
+    // A thread inherits the options of its process, and with --input-type it cannot run a file.
+    const program = `import ${JSON.stringify(import.meta.resolve("#handler-thread"))}`;
+    const maxOldGenerationSizeMb = this.#heapMaxBytes / 2 ** 20;
+    const worker = new Worker(new URL(`data:text/javascript,${encodeURIComponent(program)}`), {
+      name,
+      workerData,
+      argv: process.argv.slice(1),
+      resourceLimits: maxOldGenerationSizeMb === Infinity ? {} : { maxOldGenerationSizeMb },
+    });
+    this.#workers.add(worker);
+    return worker.once("exit", () => this.#workers.delete(worker));
+  }
+}

@@ -1,0 +1,290 @@
+import { LIMITS, pacedMs, readCallName } from "@quorate/wire";
+import { NO_EFFECTS } from "../../handlers/effects.ts";
+import type { BatchResult } from "../../handlers/handler-runner.ts";
+import { encodeOutcome, interruptedReply } from "../../handlers/outcome.ts";
+import { LABEL_MAX_BYTES } from "../../kv/commands/machine-entry-codec.ts";
+import type { LoggedMachine } from "../../kv/logged-machine.ts";
+import { hasFeature } from "../../kv/primitives/features.ts";
+import { MACHINE_QUOTA_FACTOR } from "../../kv/state/store-limits.ts";
+import type { Timer } from "../../ports/clock.ts";
+import type { Refusal } from "../refusal.ts";
+import { DISCONNECTED, type WriteWindow } from "../writes/write-window.ts";
+import { CallQueue } from "./call-queue.ts";
+import type { Command, Sender } from "./command.ts";
+import { EMPTY, EntryChain } from "./entry-chain.ts";
+import { JournalCompactor } from "./journal-compactor.ts";
+import { type Dependencies, MajorityCheck } from "./majority-check.ts";
+import { runBatch } from "./run-batch.ts";
+
+const POLL_MS = 10;
+const SNAPSHOT_RETRY_MS = 1000;
+/** After a failed attempt to log the state, calls are logged for this long. */
+const MOVE_RETRY_MS = 5000;
+
+const NOT_BEGUN: Refusal = {
+  code: "notUpgraded",
+  message:
+    "the state machine takes commands once all members have been up together with defineStateMachine: start or upgrade them, and run quorate finish-upgrade if the upgrade is held",
+};
+
+/** A chain of entries, and the work that ends with it. */
+interface Draft {
+  readonly chain: EntryChain;
+  /** The sessions and serials of the commands that have run, but are not applied yet. */
+  readonly inFlight: Set<string>;
+  majority?: MajorityCheck;
+  hasLoggedState?: boolean;
+  isInThread?: boolean;
+}
+
+/**
+ * Runs a state machine's commands on the leader's draft, without waiting for earlier commits, and
+ * proposes their outcomes. Before a cluster's first outcome, it logs the state.
+ */
+export class CommandEvaluator {
+  readonly #node: Dependencies;
+  readonly #machine: LoggedMachine;
+  readonly #window: WriteWindow;
+  readonly #compactor: JournalCompactor;
+  readonly #queue = new CallQueue<Command>();
+  #draft: Draft | null = null;
+  #running: readonly Command[] = [];
+  #moveAtMs = -Infinity;
+  #poll: Timer | null = null;
+  #snapshotTimer: Timer | null = null;
+  #isScheduled = false;
+  #isStopped = false;
+
+  constructor(node: Dependencies, machine: LoggedMachine, window: WriteWindow) {
+    this.#node = node;
+    this.#machine = machine;
+    this.#window = window;
+    this.#compactor = new JournalCompactor(node);
+  }
+
+  /** Whether commands are still logged as calls. A cluster that has logged none never begins to. */
+  get logsCalls(): boolean {
+    return this.#machine.dependsOnCalls && this.#draft === null;
+  }
+
+  add(command: Command): void {
+    this.#queue.add(command);
+    this.#advanceSoon();
+  }
+
+  onStep(): void {
+    this.#compactor.check();
+    if (this.#machine.hasObsoleteCalls) {
+      this.#machine.hasObsoleteCalls = false;
+      this.#snapshotAfter(0, this.#node.driver.lastApplied);
+    }
+    const isDue =
+      this.#draft === null
+        ? this.#machine.version === 0 && this.#mayLogState()
+        : !this.#leadsIn(this.#draft);
+    if (isDue) this.#advanceSoon();
+  }
+
+  /** Drops the waiting commands of a caller that has disconnected. */
+  release(connection: object): void {
+    this.#refuse(
+      DISCONNECTED,
+      (one) => one.connection === connection && !this.#running.includes(one),
+    );
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#poll?.cancel();
+    this.#snapshotTimer?.cancel();
+    this.#compactor.stop();
+    this.#draft?.chain.end({ code: "stopping" });
+    this.#refuse({ code: "stopping" });
+  }
+
+  /** Until a snapshot covers the old calls, a restart would run them through edited handlers. */
+  #snapshotAfter(delayMs: number, index: number): void {
+    const { clock, driver } = this.#node;
+    if (this.#isStopped) return;
+    this.#snapshotTimer = clock.after(delayMs, () => {
+      if (driver.snapshotStatus().index >= index) return;
+      driver.takeSnapshot();
+      this.#snapshotAfter(SNAPSHOT_RETRY_MS, index);
+    });
+  }
+
+  readonly #advanceSoon = (): void => {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#node.clock.soon(() => {
+      this.#isScheduled = false;
+      this.#advance();
+    });
+  };
+
+  #advanceLater(): void {
+    this.#poll ??= this.#node.clock.after(POLL_MS, () => {
+      this.#poll = null;
+      this.#advance();
+    });
+  }
+
+  #advance(): void {
+    if (this.#isStopped) return this.#refuse({ code: "stopping" });
+    const draft = this.#draft;
+    if (draft === null) return this.#begin();
+    const { chain } = draft;
+    if (!this.#leadsIn(draft)) chain.end(this.#notLeaderRefusal());
+    if (chain.endedBy !== null) return this.#drop(draft, chain.endedBy);
+    if (chain.barrierIndex === null) return;
+    if (!chain.flush() || this.#compactor.isBehind) this.#advanceLater();
+    else if (this.#machine.version === 0) this.#logState(draft, chain.barrierIndex);
+    else if (this.#running.length === 0 && !this.#queue.isEmpty) this.#runNextBatch(draft);
+  }
+
+  #begin(): void {
+    const { driver, disk } = this.#node;
+    if (driver.live.role !== "leader") return this.#refuse(this.#notLeaderRefusal());
+    if (this.#machine.version === 0 ? !this.#mayLogState() : this.#queue.isEmpty) {
+      return this.#refuse(NOT_BEGUN);
+    }
+    const refusal = disk.writeRefusal() ?? disk.reserveSpaceOrRefuse(0);
+    if (refusal !== null) return this.#refuse(refusal);
+    const chain = new EntryChain(this.#node, this.#window, this.#advanceSoon);
+    this.#draft = { chain, inFlight: new Set() };
+  }
+
+  #drop(draft: Draft, cause: Refusal): void {
+    const { clock, config } = this.#node;
+    this.#draft = null;
+    draft.majority?.close();
+    this.#machine.runner?.dropDraft();
+    const { dependsOnCalls } = this.#machine;
+    if (dependsOnCalls) this.#moveAtMs = clock.nowMs() + pacedMs(MOVE_RETRY_MS, config.slow);
+    // Whatever refused the barrier would refuse the next one too.
+    if (dependsOnCalls || draft.chain.barrierIndex === null) this.#refuse(cause);
+    else this.#begin();
+  }
+
+  #mayLogState(): boolean {
+    const { driver, store, roster, clock } = this.#node;
+    return (
+      driver.live.role === "leader" &&
+      hasFeature(store, "loggedEffects") &&
+      clock.nowMs() >= this.#moveAtMs &&
+      roster.allPeersApplyEffects()
+    );
+  }
+
+  #logState(draft: Draft, barrierIndex: number): void {
+    if (draft.hasLoggedState === true) return;
+    const verdict = this.#machine.dependsOnCalls
+      ? (draft.majority ??= new MajorityCheck(this.#node, barrierIndex)).poll()
+      : "own";
+    if (verdict === "pending") return this.#advanceLater();
+    draft.majority?.close();
+    if (verdict === "own") {
+      draft.hasLoggedState = true;
+      draft.chain.add("state", EMPTY, this.#machine.replayedImage(), null);
+      return this.#advanceSoon();
+    }
+    draft.chain.end();
+    if (verdict === "timedOut") return;
+    const text = `the application's state differs from that of ${verdict.join(", ")}, so one of them must lead and log theirs`;
+    this.#node.log.warn({ code: "application" }, text);
+    this.#node.driver.transferLeadership(verdict[0] ?? null, () => undefined);
+  }
+
+  #runNextBatch(draft: Draft): void {
+    const { store, driver, config, wallMs } = this.#node;
+    const ids = new Set<string | null>();
+    // This check only saves drafts. Safety rests on the one that is made when the entry is applied.
+    const wouldApply = (command: Command): boolean => {
+      const id = idOf(command);
+      if (id !== null && (ids.has(id) || draft.inFlight.has(id))) return false;
+      ids.add(id);
+      return store.wouldApplyCommand(command.session, command.principal);
+    };
+    const commands = this.#queue.peek((one) => one.failure === undefined && wouldApply(one));
+    if (commands.length === 0) {
+      for (const first of this.#queue.peek().slice(0, 1)) {
+        this.#log(draft, first, first.failure ?? null);
+      }
+      return this.#advanceSoon();
+    }
+    const state = draft.isInThread === true ? undefined : this.#machine.journal?.state;
+    draft.isInThread = true;
+    this.#running = commands;
+    const quotaBytes = Math.floor(config.storeLimits.maxBytes / MACHINE_QUOTA_FACTOR);
+    const terms = {
+      // Other entries may come between, so an index is unique and grows, but can be below the entry's.
+      index: driver.live.lastLogIndex + 1,
+      timeMs: Math.floor(wallMs()),
+      outcomeMaxBytes: Math.min(LIMITS.commandEffectsBytes.value, quotaBytes),
+      isFull: this.#compactor.isFull,
+    };
+    const calls = commands.map(({ call }) => call);
+    const batch = {
+      kind: "command",
+      image: null,
+      effects: NO_EFFECTS,
+      ...state,
+      calls,
+      commands: terms,
+    } as const;
+    runBatch(this.#node, batch, (result) => {
+      this.#running = [];
+      this.#settle(draft, commands, result);
+      this.#advance();
+    });
+  }
+
+  #settle(draft: Draft, commands: readonly Command[], result: BatchResult): void {
+    if (result.kind === "interrupted") {
+      const command = commands[result.position] as Command;
+      const reply = interruptedReply("command", command.call, result.reason);
+      command.failure = encodeOutcome(reply, NO_EFFECTS);
+    }
+    if (result.kind !== "ran") return draft.chain.end();
+    if (draft.chain.endedBy !== null) return;
+    for (const [position, outcome] of result.results.entries()) {
+      this.#log(draft, commands[position] as Command, outcome);
+    }
+  }
+
+  /** Without an outcome, the entry only fetches the session's reply, or the sender's refusal. */
+  #log({ chain, inFlight }: Draft, command: Command, outcome: Uint8Array | null): void {
+    this.#queue.delete(command);
+    const { call } = command;
+    const label = call.length <= LABEL_MAX_BYTES ? call : Buffer.from(readCallName(call));
+    if (outcome === null) return chain.add("retry", label, EMPTY, command);
+    const id = idOf(command);
+    if (id === null) return chain.add("outcome", label, outcome, command);
+    inFlight.add(id);
+    const done: Sender["done"] = (applied) => {
+      inFlight.delete(id);
+      command.done(applied);
+    };
+    chain.add("outcome", label, outcome, { ...command, done });
+  }
+
+  #refuse(refusal: Refusal, isAffected: (command: Command) => boolean = () => true): void {
+    const commands = [...this.#queue].filter(isAffected);
+    for (const command of commands) this.#queue.delete(command);
+    for (const command of commands) command.refuse(refusal);
+  }
+
+  #leadsIn({ chain }: Draft): boolean {
+    const { role, currentTerm } = this.#node.driver.live;
+    return role === "leader" && currentTerm === chain.term;
+  }
+
+  #notLeaderRefusal(): Refusal {
+    const { leaderId } = this.#node.driver.view();
+    return { code: leaderId === null ? "noLeader" : "notLeader", leaderId };
+  }
+}
+
+function idOf({ session }: Command): string | null {
+  return session === null ? null : `${session.sessionId}/${session.serial}`;
+}

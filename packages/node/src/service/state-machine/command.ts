@@ -1,0 +1,22 @@
+import type { Principal, SessionOperation } from "@quorate/wire";
+import type { ProposalOutcome } from "../../driver/driver-outcomes.ts";
+import type { KvResult } from "../../kv/commands/kv-result.ts";
+import type { Refusal } from "../refusal.ts";
+
+export interface Sender {
+  readonly address: string;
+  readonly session: SessionOperation | null;
+  readonly principal: Principal | null;
+  /** Exactly one of these two is called. */
+  done(outcome: ProposalOutcome<KvResult>): void;
+  refuse(refusal: Refusal): void;
+}
+
+export interface Command extends Sender {
+  /** Its user. */
+  readonly owner: string;
+  readonly connection: object;
+  readonly call: Uint8Array;
+  /** Set once it has ended the handlers' thread, so that it does not run again. */
+  failure?: Uint8Array;
+}

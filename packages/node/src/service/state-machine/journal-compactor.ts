@@ -1,0 +1,76 @@
+import type { StateJournal } from "../../handlers/state-journal.ts";
+import { bytesAgainstQuota, MACHINE_QUOTA_FACTOR } from "../../kv/state/store-limits.ts";
+import type { Timer } from "../../ports/clock.ts";
+import type { ServiceDependencies } from "../member-parts.ts";
+
+/** Fewer effects are not worth starting a thread, unless the quota is near. */
+const EFFECTS_MIN_BYTES = 4 * 1024 * 1024;
+const BACKLOG_MIN_BYTES = 1024 * 1024;
+const PAUSE_MS = 250;
+const PAUSE_AFTER_FAILURE_MS = 30_000;
+
+/**
+ * Merges a journal's effects into its image once they are as large, so that memory stays in
+ * proportion to the state. Only an image shows the state's size, so it also does so whenever the
+ * effects may have crossed the quota.
+ */
+export class JournalCompactor {
+  readonly #node: ServiceDependencies;
+  #isBusy = false;
+  #hasFailed = false;
+  #isStopped = false;
+  #pause: Timer | null = null;
+
+  constructor(node: ServiceDependencies) {
+    this.#node = node;
+  }
+
+  /** Whether the state must not grow. */
+  get isFull(): boolean {
+    return this.#hasFailed || this.#roomBytes <= 0;
+  }
+
+  /** Whether commands must wait, because their effects outpace compaction. */
+  get isBehind(): boolean {
+    const journal = this.#node.store.machine?.journal ?? null;
+    if (journal === null || !this.#isBusy || this.#hasFailed) return false;
+    return journal.effectsBytes > 2 * this.#thresholdBytes(journal) + BACKLOG_MIN_BYTES;
+  }
+
+  check(): void {
+    const { store, clock, log } = this.#node;
+    const journal = store.machine?.journal ?? null;
+    if (journal === null || this.#isBusy || this.#isStopped) return;
+    if (journal.effectsBytes <= this.#thresholdBytes(journal)) return;
+    this.#isBusy = true;
+    const { end } = journal;
+    store.machine?.runner?.compact(journal.state, (image) => {
+      if (this.#isStopped) return;
+      this.#hasFailed = image instanceof Error;
+      if (image instanceof Error) {
+        const text =
+          "the state machine's state cannot be compacted, and so must not grow: raise the node's memory limit";
+        log.warn({ err: image, code: "application" }, text);
+      } else journal.replaceImage(image, end);
+      this.#pause = clock.after(this.#hasFailed ? PAUSE_AFTER_FAILURE_MS : PAUSE_MS, () => {
+        this.#isBusy = false;
+        this.check();
+      });
+    });
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#pause?.cancel();
+  }
+
+  get #roomBytes(): number {
+    const { store, config } = this.#node;
+    const { storeLimits } = config;
+    return (storeLimits.maxBytes - bytesAgainstQuota(store, storeLimits)) / MACHINE_QUOTA_FACTOR;
+  }
+
+  #thresholdBytes({ imageBytes }: StateJournal): number {
+    return Math.min(Math.max(EFFECTS_MIN_BYTES, imageBytes), Math.max(0, this.#roomBytes));
+  }
+}

@@ -1,0 +1,35 @@
+/**
+ * The key under which an instance from `defineStateMachine` has its {@link StateMachineCode}. A
+ * module may import another version of the library than the node's, so that interface must not change.
+ */
+export const STATE_MACHINE_CODE: unique symbol = Symbol.for("quorate.stateMachineCode");
+
+/** A handler, with its validated argument. */
+export type BoundHandler = (
+  state: unknown,
+  context?: { readonly index: number; readonly timeMs: number },
+) => unknown;
+
+export interface StateMachineCode {
+  /** Encoded by `packData`. */
+  readonly initialState: Uint8Array;
+  /** Whether the instance's own state comes from calls that were logged before the move to effects. */
+  hasAppliedCalls(): boolean;
+  /**
+   * Validates a call, and returns what `invoke` returns. If either step throws, it returns the reply
+   * that says why.
+   */
+  run<Reply>(
+    kind: "command" | "query",
+    call: Uint8Array,
+    invoke: (handler: BoundHandler) => Reply,
+  ): Reply | Uint8Array;
+}
+
+export function stateMachineCodeOf(application: unknown): StateMachineCode | null {
+  const instance = Object(application) as { [STATE_MACHINE_CODE]?: StateMachineCode };
+  return instance[STATE_MACHINE_CODE] ?? null;
+}
+
+export const DEFINE_APPLICATION_WARNING =
+  "defineApplication is deprecated, because editing a handler changes the results of past commands: replace it with defineStateMachine (docs/guides/state-machine.md)";
