@@ -25,6 +25,9 @@ export const LOG_RESERVE_BYTES: number = 8 * 1024 * 1024;
  * A snapshot threshold's worth of growth is allowed as soon as a snapshot begins, so that a burst
  * need not wait. This fraction of it is released on top as the snapshot progresses, so that a
  * longer load slows down instead of stopping.
+ *
+ * If the log grew by a whole threshold during the previous snapshot, the load is no burst, and those
+ * entries are still in memory. The fraction is then part of the threshold's worth.
  */
 const GRADUAL_ALLOWANCE_FRACTION = 3 / 4;
 
@@ -172,6 +175,7 @@ export class SnapshotTaker {
    * snapshot. Null if no snapshot is being delayed.
    */
   #appliedBytesAtWaitStart: number | null = null;
+  #growthDuringLastSnapshotBytes = 0;
   #jitterFactor = 1;
   #lastApplied: EntryId | null = null;
   #job: SnapshotJob | null = null;
@@ -191,15 +195,17 @@ export class SnapshotTaker {
     const { writer, writtenBytes, expectedBytes } = this.#job;
     // Use the default threshold, because a small configured `triggerLogBytes` must not throttle
     // writes.
-    const initialAllowanceBytes = snapshotThresholdBytes(
+    const burstBytes = snapshotThresholdBytes(
       SNAPSHOT_LOG_DEFAULT_BYTES,
       this.#options.latestSnapshotBytes(),
     );
     const progress = writtenBytes < expectedBytes ? writtenBytes / expectedBytes : 1;
+    const isLoadSustained = this.#growthDuringLastSnapshotBytes >= burstBytes;
+    const initialFraction = isLoadSustained ? 1 - GRADUAL_ALLOWANCE_FRACTION : 1;
     return {
       snapshotIndex: writer.name.lastIncludedIndex,
       appliedBytes: this.#appliedBytesSinceSnapshot,
-      allowedSoFarBytes: initialAllowanceBytes * (1 + GRADUAL_ALLOWANCE_FRACTION * progress),
+      allowedSoFarBytes: burstBytes * (initialFraction + GRADUAL_ALLOWANCE_FRACTION * progress),
     };
   }
 
@@ -404,6 +410,7 @@ export class SnapshotTaker {
   #onWriteFinished(job: SnapshotJob, failure: string | null): void {
     const { clock, random, onTaken, onRejected } = this.#options;
     const { writer, writtenBytes, startedMs } = job;
+    this.#growthDuringLastSnapshotBytes = this.#appliedBytesSinceSnapshot;
     this.#job = null;
     job.hasEnded = true;
     if (failure !== null) {

@@ -6,7 +6,7 @@ import { SnapshotCluster } from "./snapshot-cluster.ts";
 
 const MIB = 1024 * 1024;
 /** Trailing, before a snapshot, during it, not applied, in flight, and this test's own writes. */
-const LOG_MAX_MIB = 2 + 65 + 65 + 33 + 9 + 4;
+const LOG_MAX_MIB = 2 + 65 + 41 + 33 + 9 + 4;
 
 function isLogFull({ logGrowth }: { logGrowth: LogGrowth | null }): boolean {
   return logGrowth !== null && logGrowth.appliedBytes >= logGrowth.allowedSoFarBytes;
@@ -59,6 +59,28 @@ test("RaftDriver: a full log does not stop a new leader from applying entries", 
   const { driver } = cluster.life(cluster.leader());
   cluster.runUntil("it has applied its log", () => driver.lastApplied > 73);
   assert.ok(isLogFull(driver));
+});
+
+test("RaftDriver: a snapshot allows a burst unless the previous one took a whole burst", () => {
+  const cluster = new SnapshotCluster(["n1"], { snapshotLogBytes: MIB, stateMaxBytes: 1000 });
+  cluster.start("n1");
+  const { driver } = cluster.life(cluster.leader());
+  cluster.fileDelayUs = () => 1_000_000;
+  cluster.write(1, MIB);
+  cluster.runFor(10);
+  const limitsMib = [31, 33, 2, 2].map((writes) => {
+    const index = driver.logGrowth?.snapshotIndex;
+    cluster.write(writes, MIB);
+    let limitBytes = 0;
+    cluster.runUntil("the next snapshot", () => {
+      const growth = driver.logGrowth;
+      if (growth === null) return false;
+      if (growth.snapshotIndex === index) limitBytes = growth.allowedSoFarBytes;
+      return growth.snapshotIndex !== index;
+    });
+    return limitBytes / MIB;
+  });
+  assert.deepEqual(limitsMib, [56, 56, 32, 56]);
 });
 
 /** A follower that has installed a snapshot, acknowledged all entries, and then fell silent. */
