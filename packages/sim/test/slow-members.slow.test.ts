@@ -115,6 +115,33 @@ for (const fault of ["down", "stalled"]) {
   );
 }
 
+for (const [title, backlog, intervalMs, expected] of [
+  ["leads after a pause if writes fill the link", 10, 100, { isMoved: true, isPaused: true }],
+  ["leads without a pause under a light load", 20, 1500, { isMoved: true, isPaused: false }],
+  ["causes no pause if it is too far behind", 200, 100, { isMoved: false, isPaused: false }],
+] as const) {
+  simulate(`moveLeader: a target on a slow link ${title}`, async (harness) => {
+    const { client, testbed } = harness;
+    const [leader, target] = harness.leaderAndFollowers;
+    testbed.streams.links.limit(target.id, { down: { bytesPerMs: 500, delayUs: 1000 } });
+    const put = () => harness.requireSuccess("a put", client.put("data", new Uint8Array(80_000)));
+    for (let count = 0; count < backlog; count++) await put();
+    const seen = { isMoved: null as boolean | null, isPaused: false };
+    client.moveLeader(target.id, { timeoutMs: 30_000 }).then(
+      () => (seen.isMoved = true),
+      () => (seen.isMoved = false),
+    );
+    while (seen.isMoved === null) {
+      const startMs = testbed.nowMs;
+      await put();
+      seen.isPaused ||= testbed.nowMs - startMs > 1000;
+      await testbed.runFor(intervalMs);
+    }
+    assert.deepEqual(seen, expected);
+    assert.equal(harness.cluster.leader?.id, (expected.isMoved ? target : leader).id);
+  });
+}
+
 simulate(
   "MoveLeader: etcd's client may repeat only a transfer that stopped no writes",
   async (harness) => {
