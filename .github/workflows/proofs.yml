@@ -20,6 +20,7 @@ jobs:
         proof:
           - simulate
           - applications
+          - state-machines
           - permissions
           - etcd-sessions
           - fuzz

@@ -74,6 +74,16 @@ export const PROOFS: readonly Proof[] = [
     }),
   },
   {
+    name: "state-machines",
+    description:
+      "simulated state machines keep each acknowledged effect, while their code changes and nodes fail",
+    whole: { minutes: 5, command: ["simulate.ts", "--state-machines", "--seeds", "300"] },
+    part: (seed) => ({
+      minutes: 0.5,
+      command: ["simulate.ts", "--state-machines", "--seeds", "15", "--from", seed],
+    }),
+  },
+  {
     name: "permissions",
     description:
       "simulated users get exactly what the log permits, while permissions change and nodes fail",

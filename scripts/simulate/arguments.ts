@@ -21,6 +21,7 @@ Before them come canaries, nodes with one broken part: the checks must see each 
   --storage <which> model, or sqlite: real databases in real files (default: as the seed says)
   --applications    programs with watches and locks, on clusters that are rebuilt and restored
   --permissions     users who write, read and watch while their permissions change
+  --state-machines  a state machine with random, slow handlers and other code at each restart
   --etcd            clients of etcd's API at every node, beside native clients
   --canary          plant a bug: this run must fail
   --help            this text
@@ -66,8 +67,11 @@ export function parseArguments(args: readonly string[]): Arguments {
   if ([seed, minutes, seeds].filter((given) => given !== null).length > 1) {
     throw new UsageError("--seed, --seeds and --minutes exclude each other");
   }
-  if ([canary, values.applications, values.permissions, values.etcd].filter(Boolean).length > 1) {
-    throw new UsageError("--canary, --applications, --permissions and --etcd exclude each other");
+  const kinds = [values.applications, values.permissions, values["state-machines"], values.etcd];
+  if ([canary, ...kinds].filter(Boolean).length > 1) {
+    throw new UsageError(
+      "--canary, --applications, --permissions, --state-machines and --etcd exclude each other",
+    );
   }
   const firstSeed = minutes === null ? 1 : Date.now();
   return {
@@ -108,6 +112,7 @@ function parse(args: readonly string[]) {
     canary: FLAG,
     applications: FLAG,
     permissions: FLAG,
+    "state-machines": FLAG,
     etcd: FLAG,
     help: { ...FLAG, short: "h" },
   } as const;
@@ -133,6 +138,7 @@ function parseOverrides(values: Values): PlanOverrides {
   return {
     ...(values.applications ? { applications: true } : {}),
     ...(values.permissions ? { permissions: true } : {}),
+    ...(values["state-machines"] ? { stateMachines: true } : {}),
     ...(values.etcd ? { etcd: true } : {}),
     ...(fabric === undefined ? {} : { fabric }),
     ...(storage === undefined ? {} : { storage }),

@@ -25,6 +25,7 @@ const KINDS: Record<string, (parts: NodeParts) => Promise<unknown>> = {
   applications: (parts) => campaignRun({ applications: true }, parts),
   permissions: (parts) => campaignRun({ permissions: true }, parts),
   "etcd's API": (parts) => campaignRun({ etcd: true }, parts),
+  "state machines": (parts) => campaignRun({ stateMachines: true }, parts),
   founding: (parts) => simulateBootstrap(1, null, false, parts),
   "late volumes": (parts) => simulateLateVolumes(1, null, parts),
   succession: (parts) => simulateSuccession(1, { parts }),

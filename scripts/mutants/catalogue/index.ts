@@ -18,6 +18,7 @@ import { REPLICATION_MUTANTS } from "./replication.ts";
 import { SIMULATED_ETCD_MUTANTS } from "./simulated-etcd.ts";
 import { SIMULATOR_MUTANTS } from "./simulator.ts";
 import { SNAPSHOT_AND_READ_MUTANTS } from "./snapshots-and-reads.ts";
+import { STATE_MACHINE_MUTANTS } from "./state-machines.ts";
 import { STORAGE_MUTANTS } from "./storage.ts";
 import { STORE_MUTANTS } from "./store.ts";
 import { THIN_LINK_MUTANTS } from "./thin-links.ts";
@@ -33,6 +34,7 @@ const OF_RULES: readonly Mutant[] = [
   ...STORE_MUTANTS,
   ...GENERATED_REQUEST_MUTANTS,
   ...APPLICATION_MUTANTS,
+  ...STATE_MACHINE_MUTANTS,
   ...MIRROR_MUTANTS,
   ...PERMISSION_MUTANTS,
   ...MISSED_BUG_MUTANTS,

@@ -17,7 +17,7 @@ const SEEDS = 200;
 export async function firstBrokenSeed(
   t: TestContext,
   mutant: Mutant,
-  kind: "applications" | "permissions" | "etcd" | "volumes" | "copies",
+  kind: "applications" | "permissions" | "stateMachines" | "etcd" | "volumes" | "copies",
   expected: RegExp,
 ): Promise<number> {
   const environment = await MutantEnvironment.open(mutant);

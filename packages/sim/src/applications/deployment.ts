@@ -12,7 +12,17 @@ import type { NodeSettings, ServingNode } from "../machine/node-settings.ts";
 import { NODE_DEFAULTS } from "../machine/node-settings.ts";
 
 export interface DeploymentOptions extends Partial<
-  Pick<NodeSettings, "storeLimits" | "issuer" | "memoryBudgetBytes" | "createApplication">
+  Pick<
+    NodeSettings,
+    | "storeLimits"
+    | "issuer"
+    | "memoryBudgetBytes"
+    | "createApplication"
+    | "raft"
+    | "snapshots"
+    | "holdUpgrades"
+    | "device"
+  >
 > {
   readonly name: string;
   /** The host of each node, in the order n1, n2, … */

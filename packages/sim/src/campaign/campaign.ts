@@ -6,6 +6,7 @@ import {
   Coverage,
   COVERAGE_MARKS,
   RARE_MARKS,
+  STATE_MACHINE_MARKS,
 } from "@quorate/node/internal/model/checkers/coverage";
 import type { PlanOverrides } from "./plan-overrides.ts";
 import { overridesToArguments } from "./plan-overrides.ts";
@@ -73,6 +74,7 @@ export class Campaign {
    */
   get marks(): readonly CoverageMark[] {
     if (this.coverage.count("etcdRuns") > 0) return ETCD_MARKS;
+    if (this.coverage.count("stateMachineRuns") > 0) return STATE_MACHINE_MARKS;
     if (this.coverage.count("permissionRuns") > 0) return PERMISSION_MARKS;
     return this.coverage.count("applicationRuns") > 0 ? APPLICATION_MARKS : COVERAGE_MARKS;
   }

@@ -67,6 +67,8 @@ export interface PlanOverrides {
   readonly applications?: true;
   /** Selects the scenario with authenticated users whose permissions change. */
   readonly permissions?: true;
+  /** Selects the scenario with a state machine whose code changes at every restart. */
+  readonly stateMachines?: true;
   /** Selects the scenario in which etcd API clients run alongside native clients. */
   readonly etcd?: true;
   /**
@@ -187,6 +189,7 @@ export function overridesToArguments(overrides: PlanOverrides): string[] {
   return [
     ...(overrides.applications === true ? ["--applications"] : []),
     ...(overrides.permissions === true ? ["--permissions"] : []),
+    ...(overrides.stateMachines === true ? ["--state-machines"] : []),
     ...(overrides.etcd === true ? ["--etcd"] : []),
     ...fabricArgs,
     ...storageArgs,

@@ -6,6 +6,7 @@ import { FaultInjector } from "./fault-injector.ts";
 import { runApplications } from "../applications/application-run.ts";
 import { runEtcd } from "../etcd/etcd-run.ts";
 import { runPermissions } from "../permissions/permission-run.ts";
+import { runStateMachines } from "../state-machines/state-machine-run.ts";
 import { Testbed } from "../machine/testbed.ts";
 import type { SimulationFailure } from "./guarded-run.ts";
 import { runExclusively, catchFailure } from "./guarded-run.ts";
@@ -158,6 +159,7 @@ export function planForSeed(seed: number, overrides: PlanOverrides = {}): Simula
 function selectScenario(overrides: PlanOverrides): typeof runApplications | null {
   if (overrides.etcd === true) return runEtcd;
   if (overrides.permissions === true) return runPermissions;
+  if (overrides.stateMachines === true) return runStateMachines;
   return overrides.applications === true ? runApplications : null;
 }
 

@@ -215,11 +215,23 @@ export const ETCD_MARKS = [
   "etcdLeasesRenewed",
 ] as const;
 
+/** The counters of runs with `defineStateMachine`. */
+export const STATE_MACHINE_MARKS = [
+  "stateMachineRuns",
+  "effectsAcknowledged",
+  "effectPartsApplied",
+  "callsInterrupted",
+  "loggedCommandsDenied",
+  "staleEntriesSkipped",
+  "journalsCompacted",
+] as const;
+
 const ALL_MARKS: readonly CoverageMark[] = [
   ...COVERAGE_MARKS,
   ...APPLICATION_MARKS,
   ...PERMISSION_MARKS,
   ...ETCD_MARKS,
+  ...STATE_MACHINE_MARKS,
 ];
 
 /**
@@ -282,6 +294,7 @@ export type CoverageMark = (
   | typeof APPLICATION_MARKS
   | typeof PERMISSION_MARKS
   | typeof ETCD_MARKS
+  | typeof STATE_MACHINE_MARKS
 )[number];
 
 /** The value of each coverage counter. */

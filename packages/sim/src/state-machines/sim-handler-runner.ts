@@ -1,0 +1,86 @@
+import { readCallName, type StateMachineCode, stateMachineCodeOf } from "@quorate/wire";
+import { compactState, type EncodedState } from "@quorate/node/internal/handlers/effects";
+import { HandlerHost } from "@quorate/node/internal/handlers/handler-host";
+import type {
+  Batch,
+  BatchResult,
+  CallKind,
+  HandlerRunner,
+} from "@quorate/node/internal/handlers/handler-runner";
+import { type CallReplayer, LoggedMachine } from "@quorate/node/internal/kv/logged-machine";
+import { assert } from "@quorate/node/internal/raft/index";
+import type { BootContext } from "../machine/node-settings.ts";
+
+const COMPACTION_MEAN_MS = 50;
+
+/** How many milliseconds a call of this name takes, or that it ends its thread at once. */
+export type CallDuration = (name: string) => number | "exits";
+
+/** Does for a module of `defineStateMachine` what `loadApplication` does in a daemon. */
+export function loadSimMachine(
+  boot: BootContext,
+  replayer: CallReplayer,
+  durationOf: CallDuration,
+): LoggedMachine {
+  const code = stateMachineCodeOf(replayer);
+  assert(code !== null, "the module does not use defineStateMachine");
+  return new LoggedMachine({ replayer, runner: new SimHandlerRunner(boot, code, durationOf) });
+}
+
+/** The handlers' threads, in virtual time. A batch runs at once, and its result is delayed. */
+class SimHandlerRunner implements HandlerRunner {
+  readonly #boot: BootContext;
+  readonly #code: StateMachineCode;
+  readonly #durationOf: CallDuration;
+  readonly #hosts: Record<CallKind, HandlerHost | null> = { command: null, query: null };
+  readonly #idleAtMs: Record<CallKind, number> = { command: 0, query: 0 };
+  #isClosed = false;
+
+  constructor(boot: BootContext, code: StateMachineCode, durationOf: CallDuration) {
+    this.#boot = boot;
+    this.#code = code;
+    this.#durationOf = durationOf;
+  }
+
+  run(batch: Batch, done: (result: BatchResult) => void): void {
+    const { kind, calls, timeoutMs } = batch;
+    const { clock, world, settings } = this.#boot;
+    let interruption: BatchResult | undefined;
+    this.#idleAtMs[kind] = Math.max(this.#idleAtMs[kind], clock.nowMs());
+    world.trace.record("handlers", settings.machine, `${kind} batch of ${calls.length}`);
+    const result = (this.#hosts[kind] ??= new HandlerHost(this.#code)).run(batch, (position) => {
+      const duration = this.#durationOf(readCallName(calls[position] as Uint8Array));
+      if (duration !== "exits") {
+        this.#idleAtMs[kind] += Math.min(duration, timeoutMs);
+        if (duration <= timeoutMs) return true;
+      }
+      const reason = duration === "exits" ? "its thread exited" : "it ran out of time";
+      interruption = { kind: "interrupted", position, reason };
+      this.#hosts[kind] = null;
+      world.coverage.add("callsInterrupted");
+      return false;
+    });
+    this.#after(this.#idleAtMs[kind] - clock.nowMs(), () => done(interruption ?? result));
+  }
+
+  dropDraft(): void {
+    this.#hosts.command?.dropDraft();
+  }
+
+  compact(state: EncodedState, done: (image: Uint8Array) => void): void {
+    this.#after(this.#boot.random.exponential(COMPACTION_MEAN_MS), () => {
+      this.#boot.world.coverage.add("journalsCompacted");
+      done(compactState(state));
+    });
+  }
+
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  #after(delayMs: number, deliver: () => void): void {
+    this.#boot.clock.after(delayMs, () => {
+      if (!this.#isClosed) deliver();
+    });
+  }
+}

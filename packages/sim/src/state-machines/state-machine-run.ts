@@ -1,0 +1,159 @@
+import { type AuthChange, RequestError } from "@quorate/client/lib";
+import { STALE_DRAFT } from "@quorate/node/internal/kv/commands/kv-result";
+import type { LoggedMachine } from "@quorate/node/internal/kv/logged-machine";
+import {
+  DEFAULT_STORE_LIMITS,
+  MACHINE_QUOTA_FACTOR,
+} from "@quorate/node/internal/kv/state/store-limits";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { ApplicationFaults } from "../applications/application-faults.ts";
+import { Deployment } from "../applications/deployment.ts";
+import { nodeNames, type SimulationPlan } from "../campaign/simulation-plan.ts";
+import { resultOrError, SimProgram } from "../clients/sim-program.ts";
+import { NODE_DEFAULTS } from "../machine/node-settings.ts";
+import type { Testbed } from "../machine/testbed.ts";
+import { simCertificate } from "../network/sim-tls.ts";
+import { HEALTHY_STREAMS } from "../network/stream-faults.ts";
+import { ListChecker } from "./list-checker.ts";
+import { loadListModule } from "./list-module.ts";
+import { SimListUser } from "./sim-list-user.ts";
+
+const CLUSTER_ID = "main";
+const USERS = ["ann", "bob", "cy"];
+const FAULT_PHASE_MS = 6000;
+const LIVENESS_LIMIT_MS = 30_000;
+/** More than one entry holds. */
+const LARGE_EFFECTS_BYTES = 270_000;
+
+/**
+ * Users call a state machine whose handlers are random, slow, and different in every process, while
+ * nodes and connections fail. Then the faults end, all members restart with yet other code, and each
+ * must have exactly what the users were told.
+ */
+export async function runStateMachines(testbed: Testbed, plan: SimulationPlan): Promise<void> {
+  testbed.coverage.add("stateMachineRuns");
+  const eventually = async (isDone: () => boolean, failure: string): Promise<void> =>
+    requireInvariant(await testbed.runUntil(isDone, LIVENESS_LIMIT_MS), "Liveness", () => failure);
+  const random = testbed.random.fork("sizes");
+  const hasLargeEffects = random.chance(0.3);
+  const drawPaddingBytes = (): number =>
+    hasLargeEffects && random.chance(0.02) ? LARGE_EFFECTS_BYTES : random.below(600);
+  const checker = new ListChecker();
+  // A low quota makes compaction frequent.
+  const { cluster, machines } = deploy(testbed, checker, hasLargeEffects ? 600_000 : 30_000);
+  const admin = revokeRolesAtRandom(launch(testbed, cluster, "admin"));
+  await eventually(() => admin.phase === "revoking", "authentication is not enabled");
+  const programs = USERS.map((name) => launch(testbed, cluster, name));
+  const users = programs.map((program) => new SimListUser(program, checker, drawPaddingBytes));
+
+  testbed.streams.faults = { ...(plan.streamFaults ?? HEALTHY_STREAMS), slowReaderChance: 0 };
+  const faults = new ApplicationFaults(testbed, plan, { cluster, deployments: [], programs });
+  await testbed.runFor(FAULT_PHASE_MS);
+  faults.stop();
+  admin.phase = "done";
+
+  const checkMembers = async (): Promise<void> => {
+    for (const { successCounts } of users) {
+      Object.assign(successCounts, { commands: 0, queries: 0 });
+    }
+    await eventually(
+      () => users.every(({ successCounts: { commands, queries } }) => commands > 0 && queries > 0),
+      "a healthy cluster does not serve every user",
+    );
+    await eventually(
+      () => [...machines.values()].every((machine) => checker.hasCaughtUp(machine)),
+      "a member does not catch up",
+    );
+    checker.checkMembers(machines);
+  };
+  await checkMembers();
+  cluster.stop(false);
+  cluster.start();
+  await checkMembers();
+  for (const user of users) user.stop();
+}
+
+function deploy(
+  testbed: Testbed,
+  checker: ListChecker,
+  stateMaxBytes: number,
+): { cluster: Deployment; machines: ReadonlyMap<string, LoggedMachine> } {
+  const { coverage } = testbed;
+  const random = testbed.random.fork("deployment");
+  const machines = new Map<string, LoggedMachine>();
+  const cluster = new Deployment(testbed, {
+    name: CLUSTER_ID,
+    hosts: nodeNames(random.pick([1, 3, 3, 3, 3, 5])),
+    issuer: "ownCa",
+    storeLimits: { ...DEFAULT_STORE_LIMITS, maxBytes: MACHINE_QUOTA_FACTOR * stateMaxBytes },
+    // An overloaded leader refuses an entry in the middle of a chain.
+    raft: {
+      ...NODE_DEFAULTS.raft,
+      ...(stateMaxBytes < LARGE_EFFECTS_BYTES && random.chance(0.4)
+        ? { uncommittedMaxBytes: 2000 }
+        : {}),
+    },
+    createApplication: (boot) => {
+      const machine = loadListModule(boot);
+      machines.set(boot.settings.machine, machine);
+      return machine;
+    },
+    onApplied: ({ data }, result, { machine }) => {
+      if (machine !== null) checker.recordApplied(machine);
+      if (data.length > LARGE_EFFECTS_BYTES / 2) coverage.add("effectPartsApplied");
+      if (result?.kind !== "refusal") return;
+      if (result.refusal === STALE_DRAFT) coverage.add("staleEntriesSkipped");
+      else if (result.refusal.code === "permissionDenied") coverage.add("loggedCommandsDenied");
+    },
+  });
+  cluster.start();
+  return { cluster, machines };
+}
+
+function launch(testbed: Testbed, { endpoints }: Deployment, name: string): SimProgram {
+  const random = testbed.random.fork(name);
+  const subject =
+    name === "admin" ? ({ kind: "admin", name: "" } as const) : ({ kind: "user", name } as const);
+  testbed.streams.setCertificate(
+    name,
+    simCertificate({ ...subject, serial: "1", clusterId: CLUSTER_ID }),
+  );
+  return new SimProgram(name, testbed, random, { endpoints, sessions: random.chance(0.8) });
+}
+
+/**
+ * A command that has run may be denied when its entry is applied. The commands of other users that
+ * ran after it have then seen a change that never happens.
+ */
+function revokeRolesAtRandom(program: SimProgram): { phase: "starting" | "revoking" | "done" } {
+  const { client, random } = program;
+  const admin: ReturnType<typeof revokeRolesAtRandom> = { phase: "starting" };
+  const isDone = (): boolean => admin.phase === "done";
+  const send = (change: AuthChange): Promise<unknown> =>
+    resultOrError(client.auth.change([change], { force: true }));
+  const ensure = async (change: AuthChange): Promise<void> => {
+    for (;;) {
+      const result = await send(change);
+      if (!(result instanceof RequestError) || result.code === "userExists") return;
+      await program.sleep(50);
+    }
+  };
+  program.run(async () => {
+    await ensure({ kind: "requireTls" });
+    for (const user of USERS) {
+      await ensure({ kind: "addUser", user, password: null });
+      await ensure({ kind: "grantRole", user, role: "application" });
+    }
+    await ensure({ kind: "enableAuth" });
+    admin.phase = "revoking";
+    while (!isDone()) {
+      const grant = { user: random.pick(USERS), role: "application" };
+      await send({ kind: "revokeRole", ...grant });
+      await ensure({ kind: "grantRole", ...grant });
+      await program.sleep(random.exponential(60));
+    }
+    // A revocation that timed out may still arrive.
+    for (const user of USERS) await ensure({ kind: "grantRole", user, role: "root" });
+  });
+  return admin;
+}

@@ -1,0 +1,17 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import {
+  type CoverageMark,
+  STATE_MACHINE_MARKS,
+} from "@quorate/node/internal/model/checkers/coverage";
+import { simulate } from "@quorate/sim";
+
+test("in simulations with faults and changing code, every member has each acknowledged effect once", async () => {
+  let missing: readonly CoverageMark[] = STATE_MACHINE_MARKS;
+  for (let seed = 1; seed <= 8 || (seed <= 30 && missing.length > 0); seed++) {
+    const { failure, coverage } = await simulate(seed, { overrides: { stateMachines: true } });
+    assert.equal(failure, null, `seed ${seed}`);
+    missing = missing.filter((mark) => coverage.count(mark) === 0);
+  }
+  assert.deepEqual(missing, []);
+});

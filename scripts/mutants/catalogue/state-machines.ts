@@ -1,0 +1,22 @@
+import type { Mutant } from "../mutant.ts";
+
+const SOURCE = "packages/node/src";
+const SIMULATED = { rule: "store", test: "packages/sim/test/state-machines.slow.test.ts" } as const;
+
+/** Mutants of `defineStateMachine`, which its simulation must catch. */
+export const STATE_MACHINE_MUTANTS: readonly Mutant[] = [
+  {
+    ...SIMULATED,
+    name: "effects-apply-to-any-base",
+    file: `${SOURCE}/kv/logged-machine.ts`,
+    find: "base === this.#version && ",
+    replace: "",
+  },
+  {
+    ...SIMULATED,
+    name: "compaction-drops-later-effects",
+    file: `${SOURCE}/service/state-machine/journal-compactor.ts`,
+    find: "journal.replaceImage(image, end)",
+    replace: "journal.replaceImage(image, journal.end)",
+  },
+];
