@@ -409,7 +409,10 @@ const FORGOTTEN_REPLY_REFUSAL: Refusal = {
 function coversCommandsField(store: ServiceDependencies["store"]): {
   readonly coversCommands?: true;
 } {
-  return store.hasApplication && hasFeature(store, "commandSessions")
+  // A state machine without logged calls takes no command before sessions cover them. The client must
+  // know that now, because a session that is opened before the upgrade also carries later commands.
+  const logsOnlyEffects = store.machine?.dependsOnCalls === false;
+  return logsOnlyEffects || (store.hasApplication && hasFeature(store, "commandSessions"))
     ? { coversCommands: true }
     : {};
 }
