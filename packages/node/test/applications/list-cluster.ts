@@ -1,0 +1,100 @@
+import assert from "node:assert/strict";
+import {
+  type ApplicationClient,
+  defineApplication,
+  defineStateMachine,
+  type QuorateClient,
+} from "@quorate/client/lib";
+import { Deployment, type DeploymentOptions } from "../../../sim/src/applications/deployment.ts";
+import { NODE_DEFAULTS } from "../../../sim/src/machine/node-settings.ts";
+import type { SimNode } from "../../../sim/src/machine/sim-node.ts";
+import { loadSimMachine } from "../../../sim/src/state-machines/sim-handler-runner.ts";
+import type { Scene } from "./scene.ts";
+
+/** What a member's module says when the member starts. */
+interface Module {
+  readonly logsCalls?: boolean;
+  /** `add` appends it to each item, so it shows which code has run. */
+  readonly suffix?: string;
+}
+
+const DURATIONS_MS: Readonly<Record<string, number>> = { slow: 3000, endless: Infinity };
+
+function defineList({ logsCalls = false, suffix = "" }: Module) {
+  const define = logsCalls ? defineApplication : defineStateMachine;
+  return define({ items: [] as string[] })
+    .command("add", String, ({ items }, item) => items.push(item + suffix))
+    .command("fill", Number, ({ items }, sizeBytes) => items.push("x".repeat(sizeBytes)))
+    .command("slow", ({ items }) => items.push("slow"))
+    .command("endless", ({ items }) => items.push("endless"))
+    .command("drop", ({ items }) => void items.pop())
+    .query("items", ({ items }) => items.map((item) => (item.length > 100 ? item.length : item)))
+    .query("at", Number, ({ items }, position) => items[position])
+    .query("endless", () => true);
+}
+
+/** Three members that keep a list, and a client. They are down at first, and take no snapshot by size. */
+export class ListCluster extends Deployment {
+  readonly client: QuorateClient;
+  readonly list: ApplicationClient;
+  /** By host. */
+  readonly modules: Map<string, Module>;
+  /** The calls that the handlers' threads have begun. */
+  readonly begun: readonly string[];
+  readonly #scene: Scene;
+
+  constructor(scene: Scene, options: Partial<DeploymentOptions> = {}) {
+    const modules = new Map<string, Module>();
+    const begun: string[] = [];
+    super(scene, {
+      name: "main",
+      hosts: ["n1", "n2", "n3"],
+      snapshots: { ...NODE_DEFAULTS.snapshots, logBytes: 2 ** 26, pieceMaxBytes: 2 ** 16 },
+      createApplication: (boot) => {
+        const module = modules.get(boot.settings.machine) ?? {};
+        const application = defineList(module)();
+        if (module.logsCalls === true) return application;
+        return loadSimMachine(boot, application, (name) => {
+          begun.push(name);
+          return DURATIONS_MS[name] ?? 1;
+        });
+      },
+      ...options,
+    });
+    this.#scene = scene;
+    this.modules = modules;
+    this.begun = begun;
+    this.client = scene.program("app", { endpoints: this.endpoints, timeoutMs: 30_000 }).client;
+    this.list = this.client.application();
+  }
+
+  get logKinds(): unknown[] {
+    return this.servers.map((server) => server.status()?.stateMachineLog);
+  }
+
+  node(host: string): SimNode {
+    return this.servers.find((server) => server.host === host) ?? assert.fail(host);
+  }
+
+  apply(name: string, input?: unknown): Promise<unknown> {
+    return this.#scene.until(this.list.apply(name, input), 31_000);
+  }
+
+  async restart(hosts: readonly string[], module: Module = {}): Promise<void> {
+    for (const host of hosts) {
+      this.modules.set(host, module);
+      this.node(host).crash();
+      this.node(host).start();
+    }
+    assert.ok(await this.#scene.runUntil(() => this.leader !== null, 10_000));
+    await this.#scene.runFor(1000);
+  }
+
+  /** Asks every member. A long item is given by its length. */
+  async assertItems(expected: readonly (string | number)[]): Promise<void> {
+    for (const endpoint of this.endpoints) {
+      const items = await this.#scene.until(this.list.query("items", undefined, { endpoint }));
+      assert.deepEqual({ endpoint, items }, { endpoint, items: expected });
+    }
+  }
+}

@@ -1,0 +1,156 @@
+/* A cluster moves from defineApplication to defineStateMachine. */
+import assert from "node:assert/strict";
+import type { DeploymentOptions } from "../../../sim/src/applications/deployment.ts";
+import { ListCluster } from "./list-cluster.ts";
+import { type Scene, test } from "./scene.ts";
+
+const OLD = { logsCalls: true };
+const EDITED = { suffix: " edited" };
+/** More parts than a leader has in flight at once. */
+const LARGE_BYTES = 2_000_000;
+
+async function startWithCalls(
+  scene: Scene,
+  options?: Partial<DeploymentOptions>,
+): Promise<ListCluster> {
+  const cluster = new ListCluster(scene, options);
+  await cluster.restart(cluster.hosts, OLD);
+  await cluster.apply("add", "old");
+  return cluster;
+}
+
+async function untilMoved(scene: Scene, cluster: ListCluster): Promise<void> {
+  await scene.runUntil(() => cluster.logKinds.every((kind) => kind === "effects"), 15_000);
+  assert.deepEqual(cluster.logKinds, ["effects", "effects", "effects"]);
+}
+
+async function makeLeader(scene: Scene, cluster: ListCluster, host: string): Promise<void> {
+  cluster.leader?.transferLeadership(host, () => undefined);
+  assert.ok(await scene.runUntil(() => cluster.leader?.host === host, 2000));
+}
+
+/** Moves a large state, and calls `act` once, when a member has applied its first part. */
+async function moveInParts(
+  scene: Scene,
+  act: (cluster: ListCluster) => void,
+): Promise<ListCluster> {
+  let hasActed = false;
+  const cluster: ListCluster = await startWithCalls(scene, {
+    onApplied: ({ data }) => {
+      if (hasActed || data.length < 100_000) return;
+      hasActed = true;
+      scene.after(0, () => act(cluster));
+    },
+  });
+  await cluster.apply("fill", LARGE_BYTES);
+  await cluster.restart(cluster.hosts);
+  assert.ok(hasActed);
+  return cluster;
+}
+
+test("move to effects: members restart one at a time under load, and every command is applied once", async (scene) => {
+  const cluster = await startWithCalls(scene);
+  const items = ["old"];
+  const end = new AbortController();
+  const load = ["a", "b"].map(async (name) => {
+    const program = scene.program(name, { endpoints: cluster.endpoints });
+    for (let count = 0; !end.signal.aborted; count++) {
+      const length = await program.client.application().apply("add", `${name}${count}`);
+      assert.equal(items[Number(length) - 1], undefined);
+      items[Number(length) - 1] = `${name}${count}`;
+      await program.sleep(40);
+    }
+  });
+  await cluster.restart(["n1"]);
+  await cluster.restart(["n2"]);
+  assert.deepEqual(cluster.logKinds, ["moving", "moving", "calls"]);
+  await cluster.restart(["n3"]);
+  await untilMoved(scene, cluster);
+  end.abort();
+  await scene.until(Promise.all(load));
+  assert.ok(cluster.begun.includes("add"));
+  await cluster.assertItems(items);
+});
+
+test("move to effects: a held upgrade keeps logging calls, and can go back, until it is finished", async (scene) => {
+  const cluster = new ListCluster(scene, { holdUpgrades: true });
+  // Without its last founder, the cluster does not upgrade itself, so it can be given the level of 0.5.
+  await cluster.restart(["n1", "n2"], OLD);
+  cluster.leader?.proposeInSession({ kind: "upgrade", level: 10 }, null, () => undefined);
+  await cluster.apply("add", "old");
+  await cluster.restart(cluster.hosts);
+  await cluster.apply("add", "held");
+  assert.deepEqual(cluster.logKinds, ["moving", "moving", "moving"]);
+  await cluster.restart(["n1"], OLD);
+  await cluster.assertItems(["old", "held"]);
+  await cluster.restart(["n1"]);
+  await scene.until(cluster.client.finishUpgrade());
+  await untilMoved(scene, cluster);
+  await cluster.apply("add", "new");
+  await cluster.assertItems(["old", "held", "new"]);
+});
+
+for (const [title, third, winner] of [
+  ["a diverged leader takes the majority's state", "B", "B"],
+  ["a diverged follower takes the majority's state", "A", "A"],
+  ["without a majority for any state, all take the leader's", "C", "A"],
+] as const) {
+  test(`move to effects: ${title}`, async (scene) => {
+    const cluster = await startWithCalls(scene);
+    await cluster.restart(["n1"], { suffix: "A" });
+    await cluster.restart(["n2"], { suffix: "B" });
+    await makeLeader(scene, cluster, "n1");
+    await cluster.restart(["n3"], { suffix: third });
+    await untilMoved(scene, cluster);
+    await cluster.assertItems([`old${winner}`]);
+  });
+}
+
+test("move to effects: after a leader crashes between the state's parts, calls go on, and the next attempt has them", async (scene) => {
+  const cluster = await moveInParts(scene, ({ leader }) => leader?.crash());
+  await cluster.apply("add", "between");
+  assert.ok(!cluster.logKinds.includes("effects"));
+  cluster.start();
+  await untilMoved(scene, cluster);
+  await cluster.assertItems(["old", LARGE_BYTES, "between"]);
+});
+
+test("move to effects: a member restarts from a snapshot that it took between the state's parts", async (scene) => {
+  const cluster = await moveInParts(scene, ({ leader }) => {
+    assert.equal(leader?.status()?.stateMachineLog, "moving");
+    leader.servingNode?.assembly.driver.takeSnapshot();
+    const index = leader.appliedState()?.lastApplied;
+    const crashOnceMoved = (): void => {
+      const isSaved = leader.disk.snapshot.lastIncludedIndex === index;
+      if (isSaved && leader.status()?.stateMachineLog === "effects") leader.crash();
+      else scene.after(0.5, crashOnceMoved);
+    };
+    crashOnceMoved();
+  });
+  const stopped = cluster.servers.filter(({ isRunning }) => !isRunning).map(({ host }) => host);
+  assert.equal(stopped.length, 1);
+  await cluster.restart(stopped, EDITED);
+  await untilMoved(scene, cluster);
+  await cluster.assertItems(["old", LARGE_BYTES]);
+});
+
+test("move to effects: every member takes a snapshot, and edited handlers change only new commands", async (scene) => {
+  const cluster = await startWithCalls(scene);
+  const callsEnd = cluster.leader?.disk.lastIndex ?? assert.fail();
+  await cluster.restart(cluster.hosts);
+  await untilMoved(scene, cluster);
+  await cluster.apply("add", "moved");
+  for (const { disk } of cluster.servers) assert.ok(disk.snapshot.lastIncludedIndex > callsEnd);
+  await cluster.restart(cluster.hosts, EDITED);
+  await cluster.apply("add", "new");
+  await cluster.assertItems(["old", "moved", "new edited"]);
+});
+
+for (const source of ["snapshot", "log"]) {
+  test(`move to effects: a member with defineApplication stops at the effects in its ${source}, and says why`, async (scene) => {
+    const cluster = source === "snapshot" ? await startWithCalls(scene) : new ListCluster(scene);
+    await cluster.restart(cluster.hosts);
+    await untilMoved(scene, cluster);
+    await assert.rejects(cluster.restart(["n1"], OLD), /has moved to defineStateMachine/u);
+  });
+}
