@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { freePorts } from "@quorate/testkit/free-ports";
 import type { NodeConfig, RawSettings } from "../../src/config/node-config.ts";
 import { parseNodeConfig } from "../../src/config/node-config.ts";
+import { loadApplication } from "../../src/embedding/application-module.ts";
 import type { QuorateServer } from "../../src/server/server.ts";
 import { startServer } from "../../src/server/server.ts";
 import { leaderOf, untilFirstEpoch } from "../server/local-servers.ts";
@@ -95,8 +96,9 @@ async function configsIn(folder: string, options: EtcdClusterOptions): Promise<N
   return await Promise.all(configs);
 }
 
-function start(config: NodeConfig): Promise<QuorateServer> {
-  return startServer(config, {
+async function start(config: NodeConfig): Promise<QuorateServer> {
+  return await startServer(config, {
+    ...(config.app === undefined ? {} : { application: await loadApplication(config.app) }),
     onFailure: (error) => {
       throw error;
     },

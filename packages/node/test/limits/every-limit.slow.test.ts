@@ -11,6 +11,7 @@ import { ACCEPTED, ApiClient, APIS, connectRaw } from "./api-client.ts";
 import { ACCESS_TRIALS } from "./trials/access-trials.ts";
 import { CONNECTION_TRIALS, ANONYMOUS_TRIALS } from "./trials/connection-trials.ts";
 import { SIZE_TRIALS } from "./trials/size-trials.ts";
+import { STATE_MACHINE_TRIALS, writeTrialModule } from "./trials/state-machine-trials.ts";
 import { LEASE_TRIALS, SESSION_TRIALS, TRANSACTION_TRIALS } from "./trials/store-trials.ts";
 import { LONG_TRANSACTION_TRIALS } from "./trials/store-trials.ts";
 import type { LimitName, Trial, Trials } from "./trials/trial.ts";
@@ -25,6 +26,7 @@ const GROUPS: Readonly<Record<string, Trials>> = {
   sessions: SESSION_TRIALS,
   "users and roles": ACCESS_TRIALS,
   connections: CONNECTION_TRIALS,
+  "state machines": STATE_MACHINE_TRIALS,
   strangers: ANONYMOUS_TRIALS,
 };
 
@@ -40,6 +42,7 @@ const COSTLY: ReadonlySet<LimitName> = new Set([
 const LONGEST = {
   storeLimits: { ...DEFAULT_STORE_LIMITS, maxTxnOps: LIMITS.longTransactionOperations.value },
 };
+const LARGE_STORE = { storeLimits: { ...DEFAULT_STORE_LIMITS, maxBytes: 2 ** 30 } };
 const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
 
 function outcomeOf({ beyond }: Limit, api: Api): string | undefined {
@@ -83,6 +86,9 @@ for (const [group, trials] of Object.entries(GROUPS)) {
             allowFaults: true,
             electionTimeoutMs: 1500,
             ...(trials === LONG_TRANSACTION_TRIALS ? LONGEST : {}),
+            ...(trials === STATE_MACHINE_TRIALS
+              ? { ...LARGE_STORE, app: writeTrialModule(t) }
+              : {}),
           },
           KEY,
           trials === ANONYMOUS_TRIALS,

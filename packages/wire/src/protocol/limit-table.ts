@@ -348,7 +348,7 @@ export const commandEffectsBytes: Limit = {
   value: 33_554_432,
   unit: "bytes",
   meaning: "the changes and result of a command, or an eighth of `store-max-bytes` if that is less",
-  beyond: { native: "invalid" },
+  beyond: { native: "fails the command" },
 };
 
 /* ## Fault injection */

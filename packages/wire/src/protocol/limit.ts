@@ -5,7 +5,13 @@ import type { RequestErrorCode } from "./error-codes.ts";
  * that a value below a minimum is raised to that minimum. `evicts the idlest` drops the least
  * recently active item to make room.
  */
-type Reaction = "disconnects" | "waits" | "raises it" | "evicts the idlest" | "cancels the watch";
+type Reaction =
+  | "disconnects"
+  | "waits"
+  | "raises it"
+  | "evicts the idlest"
+  | "cancels the watch"
+  | "fails the command";
 
 type GrpcStatus = "InvalidArgument" | "ResourceExhausted" | "OutOfRange" | "PermissionDenied";
 
