@@ -36,11 +36,17 @@ export function problemText(location: string, { name, what }: ArchiveProblem): s
  * after the last write to a key. Such changes do not advance the revision, so only `--to` restores
  * them.
  */
-export function restorePointFlags({ revision, timeMs }: ArchivePoint): string[] {
+export function restorePointFlags({ revision, timeMs, hasStateMachine }: ArchivePoint): string[] {
+  const byTime = `--to ${timeText(timeMs)}   (restores that point)`;
+  if (hasStateMachine === true) return [byTime];
   return [
-    `--to ${timeText(timeMs)}   (restores that point)`,
+    byTime,
     `--to-rev ${revision}   (the same keys, without later changes of users and leases)`,
   ];
+}
+
+export function isEmptyPoint({ revision, hasStateMachine }: ArchivePoint): boolean {
+  return revision === 0 && hasStateMachine !== true;
 }
 
 export function noArchiveError(location: string): CommandError {
@@ -87,8 +93,9 @@ export function restoreRefusedError(location: string, refusal: ArchiveRefusal): 
     if (afterGap !== undefined && newest !== null) {
       const suggestRetryAt = (point: ArchivePoint, side: string): string =>
         `repeat this command with ${fromFlagFor(newest.folder)} --to ${timeText(point.timeMs)}   (revision ${point.revision}, the ${side} the gap)`;
-      const beforeGapSuggestions =
-        newest.revision === 0 ? [] : [suggestRetryAt(newest, "last point before")];
+      const beforeGapSuggestions = isEmptyPoint(newest)
+        ? []
+        : [suggestRetryAt(newest, "last point before")];
       return new CommandError(
         "failed",
         "that point is in a gap of the archive, so nothing was restored",
@@ -103,7 +110,7 @@ export function restoreRefusedError(location: string, refusal: ArchiveRefusal): 
       );
     }
     const message = `a part of the archive is missing or damaged, so nothing was restored`;
-    if (newest === null || newest.revision === 0) {
+    if (newest === null || isEmptyPoint(newest)) {
       return new CommandError("failed", message, { why, try: [statusSuggestion] });
     }
     return new CommandError("failed", message, {

@@ -1,5 +1,6 @@
 /* Damages archives that the real archiver wrote, with gaps, restarts and retention. */
 import assert from "node:assert/strict";
+import { buffer } from "node:stream/consumers";
 import { test } from "node:test";
 
 import type { ArchiveSpan } from "@quorate/wire/backup";
@@ -105,8 +106,7 @@ for (let seed = 1; seed <= scaled(4, 100); seed++) {
       for (const revision of revisions) {
         const result = await restoreArchive(archive, { revision });
         const hash =
-          result.kind === "restored" &&
-          loadBackup(Buffer.concat([...result.backup])).store.stateHash();
+          result.kind === "restored" && loadBackup(await buffer(result.backup)).store.stateHash();
         if (hash === cluster.hashAtRevision.get(revision)) continue;
         assert.ok(!isIntact, story);
         if (result.kind === "restored") {

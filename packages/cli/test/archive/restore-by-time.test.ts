@@ -1,5 +1,6 @@
 /* Restores by time from what the real archiver wrote, and compares that with the store's history. */
 import assert from "node:assert/strict";
+import { buffer } from "node:stream/consumers";
 import { test } from "node:test";
 
 import { sampled, scaled } from "@quorate/testkit/scale";
@@ -39,7 +40,7 @@ function setUp(seed: string, retentionMs = DAY_MS) {
   const outcomeAt = async (timeMs: number): Promise<number | string> => {
     const result = await restoreArchive(archive, { timeMs });
     if (result.kind !== "restored") return result.kind;
-    return loadBackup(Buffer.concat([...result.backup])).header.revision;
+    return loadBackup(await buffer(result.backup)).header.revision;
   };
   const warningsAt = async (timeMs: number): Promise<string> =>
     (await archive.restore({ timeMs })).bypassed.map(({ what }) => what).join();

@@ -37,9 +37,12 @@ export async function readFullBackup(
   source: ArchiveSource,
   lineage: Lineage,
   fullBackup: ArchivePart,
-  restorer: KvRestorer,
+  createRestorer: (header: BackupHeader) => KvRestorer,
 ): Promise<BackupHeader | ArchiveProblem> {
-  const decoder = new BackupDecoder((content) => restorer.write(content));
+  let restorer: KvRestorer | undefined;
+  const decoder: BackupDecoder = new BackupDecoder((content) =>
+    (restorer ??= createRestorer(decoder.header as BackupHeader)).write(content),
+  );
   try {
     let hasData = false;
     for await (const chunk of source.stream(fullBackup.name)) {
@@ -52,7 +55,7 @@ export async function readFullBackup(
       throw damagedError(`it belongs to the lineage ${header.origin}`);
     }
     checkPositionMatchesName(fullBackup, header);
-    finishBackupContent(restorer, header);
+    finishBackupContent(restorer ?? createRestorer(header), header);
     return header;
   } catch (error) {
     return toProblem(fullBackup.name, fullBackup.index, error);

@@ -6,16 +6,30 @@ import type {
   ArchiveProblem,
   BackupHeader,
 } from "@quorate/wire/backup";
+import { compactState } from "../handlers/effects.ts";
 import { ApplicationError } from "../kv/application-error.ts";
 import { upgradeLevelOf } from "../kv/commands/command-codec.ts";
+import type { KvResult } from "../kv/commands/kv-result.ts";
 import { formatNumberOfLevel, hasFeature, NEWEST_LEVEL } from "../kv/primitives/features.ts";
 import { KvStateMachine } from "../kv/kv-state-machine.ts";
+import { LoggedMachine } from "../kv/logged-machine.ts";
+import { LoggedStateReader } from "../kv/logged-state-reader.ts";
 import type { KvRestorer } from "../kv/snapshot/kv-restorer.ts";
+import type { Clock } from "../ports/clock.ts";
 import { BackupStream } from "../service/backup/backup-stream.ts";
 import type { ArchiveSource, Lineage } from "./archive-catalog.ts";
 import { damagedError, toProblem } from "./archive-catalog.ts";
 import { readFullBackup, readLog } from "./archive-parts.ts";
 import { revisionTimeMs, timedEntries, type TimedEntry } from "./archive-times.ts";
+
+/** Fewer effects are not worth decoding a state machine's state. */
+const EFFECTS_MIN_BYTES = 4 * 1024 * 1024;
+/** With a clock that runs, the blocks of a backup would depend on the machine's speed. */
+const STOPPED_CLOCK: Clock = {
+  nowMs: () => 0,
+  after: () => ({ cancel: () => undefined }),
+  soon: queueMicrotask,
+};
 
 /**
  * Rebuilds an earlier state of the store by loading a full backup and applying the archived log
@@ -38,7 +52,10 @@ export class ArchiveReplay {
    */
   isStateValid = true;
   readonly store: KvStateMachine;
-  /** When the keys in the full backup last changed. This replay cannot restore an earlier time. */
+  /**
+   * When the keys in the full backup last changed. This replay cannot restore an earlier time. A state
+   * machine does not record when it changed, so it may have done so until the backup was taken.
+   */
   readonly earliestRestorableMs: number;
   /**
    * An estimate of when the full backup was taken. It is adjusted to lie between the last change in
@@ -52,8 +69,8 @@ export class ArchiveReplay {
   readonly #backupHeader: BackupHeader;
   #lastApplied: Pick<BackupHeader, "index" | "term" | "timeMs">;
   /**
-   * The highest timestamp among the applied changes to keys or users. It need not belong to the
-   * last change, because clocks may go back.
+   * The highest timestamp among the applied changes to keys, users or a state machine. It need not
+   * belong to the last change, because clocks may go back.
    */
   #maxChangeTimeMs = 0;
   /** The replayed users and permissions (`store.access`) include every change made up to this time. */
@@ -73,16 +90,20 @@ export class ArchiveReplay {
     lineage: Lineage,
     fullBackup: ArchivePart,
   ): Promise<ArchiveReplay | ArchiveProblem> {
-    const store = new KvStateMachine();
-    const backupHeader = await readFullBackup(
-      source,
-      lineage,
-      fullBackup,
-      store.restore() as KvRestorer,
-    );
-    return "what" in backupHeader
-      ? backupHeader
-      : new ArchiveReplay(source, lineage, store, backupHeader);
+    let store = new KvStateMachine();
+    const reader = new LoggedStateReader();
+    const backupHeader = await readFullBackup(source, lineage, fullBackup, ({ hasApplication }) => {
+      if (!hasApplication) return store.restore() as KvRestorer;
+      store = new KvStateMachine(new LoggedMachine());
+      return store.restore("storeOnly", reader) as KvRestorer;
+    });
+    if ("what" in backupHeader) return backupHeader;
+    if (store.machine !== null) await reader.loadInto(store.machine);
+    if (store.machine?.version === 0) {
+      const what = "it has the state of an application whose commands cannot be replayed";
+      return { name: fullBackup.name, index: fullBackup.index, what };
+    }
+    return new ArchiveReplay(source, lineage, store, backupHeader);
   }
 
   private constructor(
@@ -98,7 +119,10 @@ export class ArchiveReplay {
     const changedMs = revisionTimeMs(store);
     const { head } = lineage;
     this.isStopTimeApproximate = changedMs === null;
-    this.earliestRestorableMs = changedMs ?? backupHeader.timeMs;
+    this.earliestRestorableMs = Math.max(
+      changedMs ?? backupHeader.timeMs,
+      store.machine === null ? 0 : backupHeader.timeMs,
+    );
     this.lastCommandTimeMs = this.earliestRestorableMs;
     this.backupTimeMs = backupHeader.timeMs;
     this.#capBackupTime("what" in head ? Infinity : head.timeMs);
@@ -161,14 +185,25 @@ export class ArchiveReplay {
   }
 
   /** The state as a backup file. */
-  *backup(): Generator<Uint8Array> {
+  async *backup(): AsyncGenerator<Uint8Array> {
+    // Only the image counts against the restored cluster's quota, and it loads faster.
+    this.#compactEffectsAbove(0);
     const { clusterId, origin, replaces, node } = this.#backupHeader;
     const { index, term, timeMs } = this.#lastApplied;
     const point = { clusterId, origin, replaces, node, index, term, timeMs, isStale: false };
     const header = { ...point, accessKnownUntilMs: this.#accessKnownUntilMs };
     const stream = new BackupStream(this.store, header);
-    while (!stream.isEnded) yield stream.read();
+    while (!stream.isEnded) {
+      await stream.fill(STOPPED_CLOCK);
+      yield stream.read();
+    }
     stream.release();
+  }
+
+  #compactEffectsAbove(sizeBytes: number): void {
+    const journal = this.store.machine?.journal ?? null;
+    if (journal === null || journal.effectsBytes <= sizeBytes) return;
+    journal.replaceImage(compactState(journal.state), journal.end);
   }
 
   /**
@@ -192,9 +227,14 @@ export class ArchiveReplay {
     const result = entry.kind === "command" ? applyTo(store, entry) : null;
     // Free compacted history here. A node does that when it is idle, but a replay is never idle.
     while (store.isSweepBehind && store.sweep());
+    this.#compactEffectsAbove(Math.max(EFFECTS_MIN_BYTES, store.machineBytes));
     this.#lastApplied = { index: entry.index, term: entry.term, timeMs };
     this.lastCommandTimeMs = atMs ?? this.lastCommandTimeMs;
-    if (store.revision !== revision || store.access !== access) {
+    if (
+      store.revision !== revision ||
+      store.access !== access ||
+      result?.kind === "applicationAnswer"
+    ) {
       this.#maxChangeTimeMs = Math.max(this.#maxChangeTimeMs, this.lastCommandTimeMs);
     }
     // A cluster restored from this state has no record of certificates issued after
@@ -204,7 +244,10 @@ export class ArchiveReplay {
     if (store.access !== access) {
       this.#accessKnownUntilMs = Math.max(this.#accessKnownUntilMs, timeMs);
     }
-    if (result?.kind !== "maintained") return;
+    if (result?.kind === "maintained") this.#checkHash(result);
+  }
+
+  #checkHash(result: Extract<KvResult, { kind: "maintained" }>): void {
     if (result.difference !== null) {
       this.#hasDiverged = true;
       const { index } = result.difference;

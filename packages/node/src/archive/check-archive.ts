@@ -118,13 +118,18 @@ async function checkBackupAndReplay(
   shouldSkipReplay: boolean,
 ): Promise<{ span?: ReplayedSpan; problem?: ArchiveProblem }> {
   const replay = await (shouldSkipReplay
-    ? readFullBackup(source, lineage, fullBackup, new KvRestorer(null))
+    ? readFullBackup(source, lineage, fullBackup, () => new KvRestorer(null))
     : ArchiveReplay.load(source, lineage, fullBackup));
   if (!(replay instanceof ArchiveReplay)) return "what" in replay ? { problem: replay } : {};
   const outcome = await replay.run({});
   const { index, revision, timeMs } = replay.lastGoodPosition;
   const untilMs = outcome === "end" ? await completeUntilMs(source, lineage) : 0;
   const from = { revision: fullBackup.revision, timeMs: replay.backupTimeMs };
-  const span = { from, to: { revision, timeMs: Math.max(timeMs, untilMs) }, index };
+  const to = {
+    revision,
+    timeMs: Math.max(timeMs, untilMs),
+    ...(replay.store.machine === null ? {} : { hasStateMachine: true }),
+  };
+  const span = { from, to, index };
   return typeof outcome === "string" ? { span } : { span, problem: outcome };
 }

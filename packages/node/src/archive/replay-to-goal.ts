@@ -26,14 +26,14 @@ import type { LogPositionOfTime } from "./time-crossing.ts";
 
 const SAME_STATE_NOTE = "Other parts gave the same state";
 const LATE_BACKUP_NOTE =
-  "A full backup gave the same keys, but its users and leases may be newer than that point";
+  "A full backup gave the same keys, but its users and leases may be newer than that point, as may a state machine";
 const TRUNCATED_NOTE =
   "The state has the intact changes, and may lack others of their last millisecond";
 const CLOCK_SKEW_NOTE =
   "If a leader's clock was ahead and then set back, the state may lack changes from before that time";
 
 export type ReplayResult = Omit<RestoredArchive, "later"> & {
-  readonly backup: Iterable<Uint8Array>;
+  readonly backup: AsyncIterable<Uint8Array>;
 };
 export type BrokenArchive = Extract<ArchiveRefusal, { kind: "broken" }>;
 /**
@@ -107,7 +107,13 @@ export async function replayTo(
       } else warnings.push(withNote(stopReason, TRUNCATED_NOTE));
       return finishReplay(source, lineage, goal, { replay, warnings, isAtEnd: outcome === "end" });
     }
-    failure = { kind: "broken", problems: [stopReason], newest: { folder, revision, timeMs } };
+    const newest = {
+      folder,
+      revision,
+      timeMs,
+      ...(replay.store.machine === null ? {} : { hasStateMachine: true }),
+    };
+    failure = { kind: "broken", problems: [stopReason], newest };
   }
   return explainFailure(source, lineage, {
     ...failure,

@@ -43,7 +43,7 @@ export async function findLogPositionAtTime(
   let cutPosition = positionBeforeRun(firstLaterRunIndex);
   if (outOfOrderRuns.length === 0) return cutPosition;
   // A clock went back, so runs from before and after the target time alternate. A run that changed
-  // neither keys nor users can go on either side of the cut. Replay the log to find out which runs
+  // none of the data can go on either side of the cut. Replay the log to find out which runs
   // changed something.
   let state = await stateAt(source, lineage, cutPosition.earlierIndex);
   let candidateRevisions = [state?.revision];
@@ -81,7 +81,7 @@ async function stateAt(
     fullBackup === undefined ? null : await ArchiveReplay.load(source, lineage, fullBackup);
   if (replay === null || "what" in replay) return null;
   await replay.run({ timeMs: -Infinity, earlierIndex: index });
-  const { revision, access } = replay.store;
+  const { revision, access, machine } = replay.store;
   if (replay.lastGoodPosition.index < index) return null;
-  return { revision, fingerprint: [revision, ...access.digest()].join() };
+  return { revision, fingerprint: [revision, machine?.version, ...access.digest()].join() };
 }

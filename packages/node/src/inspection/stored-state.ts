@@ -3,8 +3,9 @@ import { join } from "node:path";
 
 import type { LogIndex } from "@quorate/wire";
 
-import type { Application } from "../kv/application.ts";
 import { KvStateMachine } from "../kv/kv-state-machine.ts";
+import { LoggedMachine } from "../kv/logged-machine.ts";
+import { LoggedStateReader } from "../kv/logged-state-reader.ts";
 import type { KvRestorer } from "../kv/snapshot/kv-restorer.ts";
 import { KvSnapshotError } from "../kv/encoding/snapshot-error.ts";
 import { unusableSnapshot } from "../server/unusable-snapshot.ts";
@@ -34,7 +35,7 @@ export interface StoredState {
   /**
    * Null if the replayed entries include commands for an application, which is a user's own state
    * machine. The hash depends on the results of those commands, and an offline replay does not run
-   * the application.
+   * the application. Logged effects need none.
    */
   readonly stateHash: string | null;
   /**
@@ -59,7 +60,7 @@ export async function replayState(
   log: StoredLog,
   onProgress: OnProgress,
 ): Promise<StoredState> {
-  const application = new StubApplication();
+  const application = new CallSkippingMachine();
   const store = new KvStateMachine(application);
   const { lastIncludedIndex } = log.snapshot;
   const hasApplicationState =
@@ -85,7 +86,7 @@ export async function replayState(
     keys: store.keyCount,
     leases: store.leaseCount,
     storeBytes: store.payloadBytes,
-    hasApplication: application.hasAppliedCommand || hasApplicationState,
+    hasApplication: application.hasAppliedCommand || application.version > 0 || hasApplicationState,
     stateHash: application.hasAppliedCommand ? null : store.stateHash(),
     hashMismatchIndex,
   };
@@ -101,13 +102,15 @@ async function loadSnapshot(
   log: StoredLog,
   onProgress: OnProgress,
 ): Promise<boolean> {
-  const restorer = store.restore("storeOnly") as KvRestorer;
+  const reader = new LoggedStateReader();
+  const restorer = store.restore("storeOnly", reader) as KvRestorer;
   await checkSnapshot(directory, log, (chunk, fraction) => {
     restorer.write(chunk);
     onProgress(fraction);
   });
   try {
     restorer.finish();
+    if (store.machine !== null) await reader.loadInto(store.machine);
     return restorer.hasApplication;
   } catch (error) {
     throw error instanceof KvSnapshotError ? unusableSnapshot(directory, error) : error;
@@ -164,20 +167,12 @@ export async function checkSnapshot(
   }
 }
 
-/** A stub for the user's application, so that the key-value store can be replayed without it. */
-class StubApplication implements Application {
+/** Stands in for any application: it applies logged effects, and skips what needs the user's code. */
+class CallSkippingMachine extends LoggedMachine {
   hasAppliedCommand = false;
 
-  apply(): Uint8Array {
+  override apply(): Uint8Array {
     this.hasAppliedCommand = true;
     return new Uint8Array(0);
-  }
-
-  save(): Uint8Array {
-    return new Uint8Array(0);
-  }
-
-  load(): void {
-    // Only the store is restored.
   }
 }

@@ -68,7 +68,7 @@ export class HostedApplication {
   }
 
   get hasHash(): boolean {
-    return this.#application.hash !== undefined;
+    return this.machine?.hasHash ?? this.#application.hash !== undefined;
   }
 
   /** What the log holds for a typed state machine. Null for the interface of bytes. */

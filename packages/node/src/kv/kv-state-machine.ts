@@ -27,6 +27,7 @@ import { IdleRangeScan, type WatchedRange } from "./mvcc/idle-range-scan.ts";
 import { reportUnreferenced } from "./memory/dropped-memory.ts";
 import { HostedApplication, shortHash } from "./hosted-application.ts";
 import type { StateCheck } from "./commands/kv-command.ts";
+import type { ApplicationReader } from "./snapshot/application-records.ts";
 import { KvRestorer } from "./snapshot/kv-restorer.ts";
 import type { KvResult, StoreRefusal } from "./commands/kv-result.ts";
 import { KvSnapshot } from "./snapshot/kv-snapshot.ts";
@@ -309,7 +310,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /** The restorer's `finish` throws a `KvSnapshotError` if the snapshot cannot be loaded. */
-  restore(scope: "all" | "storeOnly" = "all"): StateRestorer {
+  restore(scope: "all" | "storeOnly" = "all", reader?: ApplicationReader): StateRestorer {
     let isApplicationLoaded = scope === "storeOnly";
     const load = async (chunks: Chunks, clock: Clock): Promise<void> => {
       const application = this.#requireApplicationForSnapshot();
@@ -328,7 +329,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
       this.#lastCheck = null;
       this.#retainChangesFrom = Infinity;
     };
-    return new KvRestorer(onLoaded, { load });
+    return new KvRestorer(onLoaded, { load, reader });
   }
 
   /** Returns a restorer that only verifies a snapshot, without loading it. */

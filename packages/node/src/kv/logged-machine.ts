@@ -66,6 +66,11 @@ export class LoggedMachine implements StreamingApplication, QueryHandler {
     return this.#journal ?? (this.dependsOnCalls ? null : this.#initial);
   }
 
+  /** Without a module, only a logged state can be hashed. */
+  get hasHash(): boolean {
+    return this.#version > 0 || this.#replayer !== null;
+  }
+
   get hashVersion(): number {
     return this.#version > 0 ? 0 : (this.#replayer?.hashVersion ?? 0);
   }
@@ -140,7 +145,7 @@ export class LoggedMachine implements StreamingApplication, QueryHandler {
     return chunks;
   }
 
-  async loadChunks(source: AsyncIterable<Uint8Array>): Promise<void> {
+  async loadChunks(source: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<void> {
     const chunks: Uint8Array[] = [];
     for await (const chunk of source) chunks.push(chunk);
     const header = isLoggedState(chunks[0]) ? chunks.shift() : undefined;

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { buffer } from "node:stream/consumers";
 import { test } from "node:test";
 import type { ArchiveProblem } from "@quorate/wire/backup";
 import { SeededRandom } from "@quorate/wire/random";
@@ -57,10 +58,7 @@ async function checkOutcome(
   const [checked] = await checkArchive(archive);
   const newest = checked?.spans.at(-1)?.to.revision;
   if (result.kind === "restored") {
-    assert.equal(
-      loadBackup(Buffer.concat([...result.backup])).store.stateHash(),
-      recording.last.hash,
-    );
+    assert.equal(loadBackup(await buffer(result.backup)).store.stateHash(), recording.last.hash);
     const newestFull = archive.names(/snap$/u).at(-1) ?? "";
     assert.equal(isNamed(result.bypassed, changed), changed.includes(newestFull));
     assert.equal(newest, recording.last.revision);

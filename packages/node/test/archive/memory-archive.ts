@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { buffer } from "node:stream/consumers";
 import type { ArchiveGoal, SegmentHeader } from "@quorate/wire/backup";
 import { encodeSegment, fullName, headName, segmentName } from "@quorate/wire/backup";
 import type { SeededRandom } from "@quorate/wire/random";
@@ -97,7 +98,7 @@ export class MemoryArchive implements ArchiveSource {
   async restore(goal: ArchiveGoal = {}) {
     const result = await restoreArchive(this, goal);
     if (result.kind !== "restored") assert.fail(JSON.stringify({ goal, result }));
-    const bytes = Buffer.concat([...result.backup]);
+    const bytes = await buffer(result.backup);
     return { ...result, ...loadBackup(bytes), bytes };
   }
 

@@ -38,6 +38,7 @@ export const backupMessages: { readonly [T in BackupType]: fc.Arbitrary<MessageO
       {
         isLeader: fc.boolean(),
         isRoutine: fc.boolean(),
+        effects: fc.constantFrom("pending", "logged"),
         stamps: fc.option(
           fc.record({ earliestMs: integer, latestMs: integer }, { noNullPrototype: true }),
         ),

@@ -7,6 +7,7 @@ import { CommandError } from "../../shell/errors.ts";
 import type { ArchiverPorts } from "./archiver-ports.ts";
 import { lastForkNumber } from "./lineage-listing.ts";
 import { type StopSignals, writeLineage } from "./lineage-writer.ts";
+import { hasSameApplication } from "./log-reader.ts";
 import { retry } from "./retry.ts";
 
 /**
@@ -50,7 +51,7 @@ export async function runArchiver(ports: ArchiverPorts, signals: StopSignals): P
       { firstReply, name: lineageName(origin, fork) },
       signals,
     );
-    rejectEmbeddedApplication(lastReply);
+    if (!hasSameApplication(lastReply, firstReply)) continue;
     divergedLineage = lastReply.origin === origin ? { origin, fork } : null;
     const why =
       divergedLineage === null
@@ -72,7 +73,7 @@ function waitForOrigin(
     { what: "read from the cluster", signal, pauseMaxMs: 500, isFatal },
     async () => {
       const reply = await ports.source.read(null, signal);
-      rejectEmbeddedApplication(reply);
+      requireReplayableLog(reply);
       if (reply.origin !== null) return [reply, reply.origin];
       const message = "its lineage has no origin until all members have been up at the same time";
       throw new RequestError("notReady", "notApplied", { message });
@@ -80,14 +81,18 @@ function waitForOrigin(
   );
 }
 
-/**
- * Throws if the cluster runs a user's custom state machine (an application), because a restore
- * could not replay its commands.
- */
-function rejectEmbeddedApplication({ clusterId, hasApplication }: ReadEntriesReply): void {
-  if (!hasApplication) return;
+/** Throws if a restore could not replay the application's commands. A RequestError is retried. */
+function requireReplayableLog({ clusterId, hasApplication, summary }: ReadEntriesReply): void {
+  if (summary?.effects === "pending") {
+    const message = "its state machine does not log effects yet: quorate status says why";
+    throw new RequestError("notReady", "notApplied", { message });
+  }
+  if (!hasApplication || summary?.effects === "logged") return;
   throw new CommandError("failed", `${clusterId} embeds an application, so it cannot be archived`, {
-    why: ["a restore replays the archived commands offline, without the application's code"],
+    why: [
+      "a restore replays the archived commands offline, without the application's code",
+      "that works only with defineStateMachine, once quorate status says that it logs effects",
+    ],
     try: ["quorate snapshot save backup.snap   (on a schedule)"],
   });
 }

@@ -197,7 +197,11 @@ export class FullBackups {
       // archived log. So ask the cluster whether both belong to the same lineage.
       const { index, term, revision, timeMs, origin, keys, node } = header;
       const reply = await source.read({ ...logReader.position, index, term }, signal);
-      if (origin !== firstReply.origin || !isSameLineage(reply, firstReply)) {
+      if (
+        origin !== firstReply.origin ||
+        header.hasApplication !== firstReply.hasApplication ||
+        !isSameLineage(reply, firstReply)
+      ) {
         throw new BackupError("foreign", "the cluster's lineage changed meanwhile");
       }
       const name = fullName(this.#folder, header);

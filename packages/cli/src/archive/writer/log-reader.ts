@@ -48,13 +48,21 @@ export interface Batch {
 /**
  * Whether both replies come from the same lineage, that is, from one unbroken history of the log. A
  * lineage ends when the cluster is restored, recovered or replaced, or when its log diverges from
- * what was read.
+ * what was read. Archiving must also begin anew when the cluster gets an application.
  */
 export function isSameLineage(reply: ReadEntriesReply, firstReply: ReadEntriesReply): boolean {
   return (
     reply.clusterId === firstReply.clusterId &&
     reply.origin === firstReply.origin &&
-    !reply.isForked
+    !reply.isForked &&
+    hasSameApplication(reply, firstReply)
+  );
+}
+
+export function hasSameApplication(reply: ReadEntriesReply, firstReply: ReadEntriesReply): boolean {
+  return (
+    reply.hasApplication === firstReply.hasApplication &&
+    reply.summary?.effects === firstReply.summary?.effects
   );
 }
 
@@ -126,7 +134,7 @@ export class LogReader {
           return source.read(this.#position, signal);
         },
       );
-      if (!isSameLineage(reply, this.#firstReply) || reply.hasApplication) return reply;
+      if (!isSameLineage(reply, this.#firstReply)) return reply;
       if (this.#enqueueBatch(reply, requestedAtMs)) await clock.sleep(POLL_MS, signal);
     }
   }

@@ -1,5 +1,6 @@
 import type { LineagePosition, ReadEntriesReply } from "@quorate/wire";
 import {
+  type ArchivePart,
   BackupDecoder,
   BackupError,
   type BackupHeader,
@@ -61,6 +62,8 @@ export async function findResumption(
   if (latestFullBackup !== undefined && latestFullBackup.index > (lastSegment?.index ?? 0)) {
     resumeCandidates.push(latestFullBackup);
   }
+  // The log from before a state machine's effects began may have calls, which no restore can replay.
+  if (await lacksApplication(target, latestFullBackup, firstReply)) resumeCandidates.length = 0;
   let reply = await source.read(lastSeenPosition, signal);
   for (const candidate of resumeCandidates) {
     if (!isSameLineage(reply, firstReply)) break;
@@ -108,6 +111,16 @@ function resumePosition(
   return seenEpochNumber > epochNumber
     ? { ...position, epochNumber: seenEpochNumber, epochId: seenEpochId }
     : { ...position, epochNumber, epochId };
+}
+
+/** Whether the cluster has got an application since the backup. */
+async function lacksApplication(
+  target: ArchiveTarget,
+  backup: ArchivePart | undefined,
+  { hasApplication }: ReadEntriesReply,
+): Promise<boolean> {
+  if (!hasApplication || backup === undefined) return false;
+  return (await readBackupHeader(target, backup.name))?.hasApplication === false;
 }
 
 /** Reads only the start of the file. Null if that is damaged. */

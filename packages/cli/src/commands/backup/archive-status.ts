@@ -5,6 +5,7 @@ import { jsonCount, type JsonValue } from "../../output/json.ts";
 import { runArchiveJob } from "../../restore/archive-job.ts";
 import {
   restorePointFlags,
+  isEmptyPoint,
   noArchiveError,
   pathInArchive,
   restorePointText,
@@ -46,7 +47,9 @@ export async function printArchiveStatus(context: CommandContext, location: stri
   });
   if (damage.length === 0) return;
   const why = damage.slice(0, 2).map((problem) => problemText(location, problem));
-  const restorableLineages = lineages.filter(({ spans }) => (spans.at(-1)?.to.revision ?? 0) > 0);
+  const restorableLineages = lineages.filter(({ spans }) =>
+    spans.some(({ to }) => !isEmptyPoint(to)),
+  );
   // An archive can hold several lineages, even of different clusters. For the restore advice,
   // prefer a lineage that has problems and has not been replaced.
   const lineage =

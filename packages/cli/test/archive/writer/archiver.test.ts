@@ -311,3 +311,21 @@ for (const isRolledBack of [false, true]) {
     assert.deepEqual(folders(world), isRolledBack ? ["o0", "o0.1"] : ["o0"]);
   });
 }
+
+for (const dependsOnCalls of [false, true]) {
+  test(`archiver: ${dependsOnCalls ? "refuses a state machine that logs calls" : "waits for a new state machine"}, and continues from a full backup once it logs effects`, async () => {
+    const [world, archiver] = await startArchiver();
+    world.cluster.hasApplication = true;
+    world.cluster.machine = { version: 0, dependsOnCalls };
+    await world.write(3000);
+    assert.equal(/embeds an application/u.test(String(archiver.error)), dependsOnCalls);
+    const indexBeforeEffects = world.cluster.branch.log.length - 1;
+    world.cluster.machine = { version: 1, dependsOnCalls: false };
+    if (dependsOnCalls) world.start();
+    await world.write(3000);
+    await assertCatchesUp(world);
+    assert.ok(!world.restorable().has(indexBeforeEffects));
+    assert.equal(world.names(/\.snap$/u).length, 2);
+    assert.equal(folders(world).length, 1);
+  });
+}

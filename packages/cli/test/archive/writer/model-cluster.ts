@@ -21,6 +21,7 @@ export class ModelCluster {
   readonly branches: Branch[] = [this.branch];
   isUp = true;
   hasApplication = false;
+  machine: { version: number; dependsOnCalls: boolean } | null = null;
   /** The clock offsets of the leader, and of the follower that sends the backups. */
   clockErrorMs = 0;
   followerErrorMs = 0;
@@ -76,7 +77,13 @@ export class ModelCluster {
             origin: { id: origin, replaces, founders: [] },
           }),
         },
-        store: { revision: this.revision, epochs, hasApplication: this.hasApplication, level: 7 },
+        store: {
+          revision: this.revision,
+          epochs,
+          hasApplication: this.hasApplication,
+          machine: this.machine,
+          level: 7,
+        },
         wallMs: () => this.wallMs(this.isLeaderRead),
       },
       { type: "ReadEntries", requestId: 1, after },
@@ -91,7 +98,13 @@ export class ModelCluster {
     const { log, origin, replaces } = this.branch;
     const { index, term, data } = log.at(-1) ?? assert.fail();
     const point = { clusterId: "c", origin, replaces, node: "n1", index, term, revision: index };
-    const store = { keys: 0, leases: 0, users: 0, hasApplication: false, contentVersion: 1 };
+    const store = {
+      keys: 0,
+      leases: 0,
+      users: 0,
+      hasApplication: this.hasApplication,
+      contentVersion: 1,
+    };
     const stamp = { timeMs: this.wallMs(false), stateHash: serialOf(data), isStale: false };
     const encoder = new BackupEncoder({ ...point, ...store, ...stamp });
     const { trailer, summary } = encoder.finish();

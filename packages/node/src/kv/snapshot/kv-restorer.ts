@@ -57,7 +57,7 @@ type OnLoaded = (state: KvState, hasApplication: boolean) => void;
  */
 interface ApplicationTarget {
   /** Receives the application's state as the chunks arrive, before the snapshot has been verified. */
-  readonly reader?: ApplicationReader;
+  readonly reader?: ApplicationReader | undefined;
   /** Receives the application's state after verification, in {@link KvRestorer.loadApplication}. */
   readonly load?: (chunks: Chunks, clock: Clock) => Promise<void>;
 }

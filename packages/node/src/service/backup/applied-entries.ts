@@ -17,6 +17,7 @@ import {
 } from "../../kv/commands/command-codec.ts";
 import { wallClockOf } from "../../kv/commands/time-codec.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
+import type { LoggedMachine } from "../../kv/logged-machine.ts";
 import { hasFeature } from "../../kv/primitives/features.ts";
 import type { RaftView } from "../../raft/index.ts";
 import type { Refusal } from "../refusal.ts";
@@ -41,7 +42,9 @@ export interface EntrySource {
   readonly driver: Pick<RaftDriver<unknown>, "lastApplied" | "termAt" | "entryAt"> & {
     view(): Pick<RaftView, "origin" | "role">;
   };
-  readonly store: Pick<KvStateMachine, "revision" | "epochs" | "hasApplication" | "level">;
+  readonly store: Pick<KvStateMachine, "revision" | "epochs" | "hasApplication" | "level"> & {
+    readonly machine?: Pick<LoggedMachine, "version" | "dependsOnCalls"> | null;
+  };
   readonly wallMs: () => number;
 }
 
@@ -119,6 +122,9 @@ function summarize(
     isLeader: driver.view().role === "leader",
     isRoutine: after?.revision === store.revision && entries.every(isHousekeeping),
     stamps: entries.map(timestampRange).reduce(joinStamps, null),
+    ...(store.machine?.dependsOnCalls === false
+      ? { effects: store.machine.version > 0 ? "logged" : "pending" }
+      : {}),
   };
 }
 

@@ -101,6 +101,11 @@ const SUMMARY = t.map("summary", {
   isRoutine: t.boolean,
   /** The range of the commands' timestamps. Null if there are no commands. */
   stamps: t.nullable<StampRange>(STAMP_RANGE),
+  /**
+   * Present only for a state machine that logs no calls: `pending` until the log holds its state,
+   * and then `logged`.
+   */
+  effects: t.optional(t.identifier),
 });
 
 /**
