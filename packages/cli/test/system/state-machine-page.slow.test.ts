@@ -114,7 +114,7 @@ test("up --app: the application keeps working through faults, restarts, a recove
   await quorate.succeed(...HEALTHY);
 });
 
-test("up --app: a bad module is refused before a node is stopped or data is touched", async (t) => {
+test("up --app: a bad module costs one stopped node at most, and no data", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 2);
   const refused = async (...args: string[]): Promise<string> =>
     (await quorate.fail(2, ...args)).stderr;
@@ -125,19 +125,20 @@ test("up --app: a bad module is refused before a node is stopped or data is touc
   // Two nodes lose their quorum if either is stopped.
   await quorate.up("-n", "2", "--app", path);
   const transfer = await openAccounts(quorate);
+  writeFileSync(path, 'import "node:sqlite"; import { typo } from "node:fs"; export default {};');
+  assert.match(await refused("restart", "n1"), /typo[^]*nothing was started/u);
+  writeFileSync(path, THROWING_MODULE);
+  assert.match(await refused("member", "replace", "n1"), /failed to load: oops/u);
+  assert.match(await quorate.succeed("up"), /already running/u);
+  await transfer();
+  assert.match(await refused("restart", "all"), /oops[^]*only n1 is stopped/u);
+  assert.match(await refused("restart", "all"), /oops[^]*nothing was started/u);
   ledgerWith(quorate, "ledger", "exited: process.exit()");
   assert.match(await refused("up", "--fresh", "-y"), /exited or hung[^]*nothing was started/u);
   ledgerWith(quorate, "ledger", 'unawaited: Promise.reject(new Error("oops"))');
   assert.match(await refused("up", "--fresh", "-y"), /Error: oops[^]*nothing was started/u);
-  writeFileSync(path, 'import "node:sqlite"; import { typo } from "node:fs"; export default {};');
-  assert.match(await refused("restart", "n1"), /typo[^]*nothing was started/u);
+  assert.equal(quorate.livingProcesses().length, 1);
   writeFileSync(path, THROWING_MODULE);
-  assert.match(await refused("up", "--fresh", "-y"), /failed to load: oops/u);
-  assert.match(await refused("restart", "n1"), /failed to load: oops/u);
-  assert.match(await refused("member", "replace", "n1"), /failed to load: oops/u);
-  assert.match(await quorate.succeed("up"), /already running/u);
-  await transfer();
-  await quorate.succeed("kill", "n1");
   assert.match((await quorate.fail(1, "start")).stderr, /code 2[^]*failed to load: oops/u);
   await quorate.succeed("up", "--app", LEDGER);
   await transfer();
@@ -152,7 +153,7 @@ test("single-node cluster: a restart rejects a broken application module without
   const transfer = await openAccounts(quorate);
   rmSync(runs);
   await quorate.succeed("restart", "n1");
-  assert.equal(readFileSync(runs, "utf8"), "x", "only the restarted node runs the module");
+  assert.equal(readFileSync(runs, "utf8"), "xx", "the check and the node run the module");
   writeFileSync(path, "export default {");
   assert.match((await quorate.fail(2, "restart", "n1")).stderr, /failed to load/u);
   await transfer();
@@ -198,23 +199,6 @@ test("'quorate up' and 'quorate restart' accept an application that reads the no
   ledgerWith(quorate, "ledger", `written: ${write}, setting: ${lookUp}`);
   await quorate.succeed("restart", "n2");
   assert.doesNotMatch(readFileSync(written, "utf8"), /--name,n1/u);
-  for (const denied of [
-    'process.getBuiltinModule("fs").createWriteStream("log")',
-    `(() => { try { ${write} } catch { throw new Error("no file"); } })()`,
-    `(() => { try { ${write} } catch { process.exit(1); } })()`,
-  ]) {
-    ledgerWith(quorate, "ledger", `setting: ${lookUp}, written: ${denied}`);
-    await quorate.succeed("restart", "n2");
-  }
-  // Older versions of Node.js may not announce a denied write, so there the two exits must differ.
-  const report = Number(process.versions.node.split(".")[0]) >= 26 ? "" : "console.error(error)";
-  for (const action of [write, 'process.getBuiltinModule("node:child_process").execSync("true")']) {
-    const guarded = `try { ${lookUp}; ${action} } catch (error) { ${report}; process.exit(1); }`;
-    ledgerWith(quorate, "ledger", `setting: (() => { ${guarded} })()`);
-    await quorate.succeed("restart", "n2");
-  }
-  ledgerWith(quorate, "ledger", 'setting: null["field " + process.cwd()]');
-  assert.match((await quorate.fail(2, "restart", "n2")).stderr, /field[^]*nothing was started/u);
   ledgerWith(quorate, "ledger", `broken: ${write}.missing`);
   assert.match((await quorate.fail(2, "up", "--fresh", "-y")).stderr, /has all its data/u);
 });
@@ -232,15 +216,4 @@ test("member replace: when the application module fails to load for the new memb
   acceptOnly(/--name,n[1-4]/u);
   assert.match(await quorate.succeed("member", "replace", "n1"), /n4 became a voter/u);
   await transfer();
-});
-
-test("quorate restart: test-loads the application module under an unused node name before restarting the node", async (t) => {
-  const quorate = await LocalQuorate.prepare(t, 2);
-  await quorate.up("-n", "1", "--app", ledgerWith(quorate, "ledger", ""));
-  await quorate.succeed("add-node", "n0");
-  const runs = join(quorate.stateHome, "runs");
-  const write = `process.getBuiltinModule("fs").appendFileSync(${JSON.stringify(runs)}, process.argv.join())`;
-  ledgerWith(quorate, "ledger", `written: ${write}`);
-  await quorate.succeed("restart", "n1");
-  assert.deepEqual(readFileSync(runs, "utf8").match(/(?<=--name,)\w+/gu), ["n00", "n1"]);
 });

@@ -16,6 +16,10 @@ const THREAD_REMEDY =
 /** The share of the node's memory limit that a thread's heap may take. */
 const THREAD_HEAP_SHARE = 1 / 3;
 const LOAD_FAILURE_REMEDY = "run it with node to see where";
+const COMMONJS_REMEDY =
+  'in a CommonJS project, set "type": "module" in package.json, or rename it to end in .mts or .mjs';
+/** What V8 says about a module's syntax in a CommonJS file. These errors have no code. */
+const MODULE_SYNTAX_ERROR = /import statement outside a module|Unexpected token 'export'/u;
 /**
  * The value that `checkApplicationModule` throws to stop an import after the module is linked and
  * before it runs.
@@ -101,6 +105,11 @@ async function withConfigError<T>(
     return await step();
   } catch (error) {
     const problem = `${path} ${failureText}: ${error instanceof Error ? error.message : String(error)}`;
-    throw Object.assign(new ConfigError([{ key: "app", problem, remedy }]), { cause: error });
+    const isCommonJs =
+      error instanceof SyntaxError &&
+      !/\.m[jt]s$/u.test(path) &&
+      MODULE_SYNTAX_ERROR.test(error.message);
+    const fault = { key: "app", problem, remedy: isCommonJs ? COMMONJS_REMEDY : remedy };
+    throw Object.assign(new ConfigError([fault]), { cause: error });
   }
 }

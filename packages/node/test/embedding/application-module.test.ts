@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { loadApplication } from "../../src/embedding/application-module.ts";
+import type { ConfigError } from "../../src/config/config-error.ts";
+import { checkApplicationModule, loadApplication } from "../../src/embedding/application-module.ts";
 import { startNode } from "../../src/embedding/index.ts";
 import { EmbeddedMembers, LONG_TIMEOUT } from "./embedded-members.ts";
 
@@ -48,4 +49,24 @@ test("app: a bad module is refused before the data directory is created", async 
     await assert.rejects(started, { name: "ConfigError", message });
     assert.ok(!existsSync(dataDirectory));
   }
+});
+
+test("app: a .ts module in a CommonJS project gets a hint, and other syntax errors do not", async (t) => {
+  const { folder } = await EmbeddedMembers.prepare(t, 1);
+  writeFileSync(join(folder, "package.json"), '{ "type": "commonjs" }');
+  for (const [name, source, hasHint] of [
+    ["import.ts", `import "node:fs"; export default ${ECHO};`, true],
+    ["export.ts", `export default ${ECHO};`, true],
+    ["typo.ts", "module.exports = {", false],
+    ["nested.mjs", "{ export default 1; }", false],
+  ] as const) {
+    const path = join(folder, name);
+    writeFileSync(path, source);
+    await assert.rejects(
+      checkApplicationModule(path).then(() => loadApplication(path)),
+      ({ faults }: ConfigError) => JSON.stringify(faults).includes("CommonJS") === hasHint,
+    );
+  }
+  writeFileSync(join(folder, "app.mts"), `export default ${ECHO};`);
+  await loadApplication(join(folder, "app.mts"));
 });

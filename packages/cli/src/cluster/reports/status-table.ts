@@ -3,6 +3,7 @@ import type { NodeStatus } from "@quorate/wire";
 import type { ClusterReport, NodeReport } from "../health/report-types.ts";
 import { isRedacted, type NodeHealth, relayEndpoint } from "../health/node-health.ts";
 import { describeHealth } from "./cluster-wording.ts";
+import { reportStateMachine } from "./state-machine-lines.ts";
 import { repairCommands } from "../health/missing-nodes.ts";
 import { mountAdvice } from "../health/late-volumes.ts";
 import type { Hints } from "../../shell/hints.ts";
@@ -179,6 +180,7 @@ function statusFields(node: NodeReport): JsonValue {
 
 /** The fields of a report in JSON: ids, terms and indexes are strings. */
 export function reportFields(report: ClusterReport): Record<string, JsonValue> {
+  const stateMachine = reportStateMachine(report);
   return {
     clusterId: report.clusterId,
     health: report.health,
@@ -191,5 +193,6 @@ export function reportFields(report: ClusterReport): Record<string, JsonValue> {
     lossesSafe: report.failureTolerance,
     cuts: report.cuts.map(({ from, to }) => ({ from, to })),
     members: report.nodes.map(nodeFields),
+    ...(stateMachine === null ? {} : { stateMachine }),
   };
 }

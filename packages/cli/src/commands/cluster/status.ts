@@ -22,6 +22,7 @@ import {
   securityLines,
   currentSecurityReport,
 } from "../../cluster/reports/security-lines.ts";
+import { stateMachineLines } from "../../cluster/reports/state-machine-lines.ts";
 import { historyFields, historyLines } from "../../cluster/reports/history-line.ts";
 import { healthLine, reportFields, statusTable } from "../../cluster/reports/status-table.ts";
 import { upgradeFields, upgradeLines } from "../../cluster/reports/upgrade-lines.ts";
@@ -135,6 +136,7 @@ function printReport(
     healthLine(report, paint, printer.hints),
     ...describeNonMemberHosts(target, report).map((text) => `${paint("warning", "!")} ${text}`),
     ...upgradeLines(report, paint, printer.hints),
+    ...stateMachineLines(report, paint, printer.hints),
     ...historyLines(report, paint, Date.now()),
     ...securityLines(security, paint, printer.hints),
     ...(etcdEndpoints.length === 0 ? [] : [`etcd's API: ${etcdEndpoints.join(",")}`]),

@@ -22,7 +22,7 @@ import { isSameFolder } from "../../local-cluster/folders/cluster-location.ts";
 import { rejectExistingKey } from "../../local-cluster/folders/local-key.ts";
 import { makeNodesFolder } from "../../local-cluster/folders/new-directory.ts";
 import { portsOf } from "../../local-cluster/folders/stored-cluster.ts";
-import { checkApp, safeAppCheckDepth } from "../../local-cluster/processes/check-app.ts";
+import { checkAppBeforeStopping } from "../../local-cluster/processes/check-app.ts";
 import { httpAndEtcdPortsOf, mergePorts } from "../../local-cluster/side-ports.ts";
 import { CommandError, withNextStep } from "../../shell/errors.ts";
 import { stopAllNodes } from "./down.ts";
@@ -61,21 +61,11 @@ export async function deleteOrSetAsideOldCluster(
   if (old.keyPath !== null && settings.secure !== true) {
     printer.note(`"${name}" was secure. Without --secure, the new one has no TLS or users.`);
   }
-  /**
-   * The user's application module is checked by running it, which is not always safe while the old
-   * nodes are up. If any node is up, the check is repeated in full after they have stopped.
-   */
-  const needsFullAppCheck = safeAppCheckDepth(old.nodes()) !== "run";
+  const ids = old.file.nodes.map(({ id }) => id);
+  await checkAppBeforeStopping(settings.app, old.nodes(), ids, (id) =>
+    old.stop(id, null, "quorate up --fresh"),
+  );
   await stopAllNodes(old, null, "quorate up --fresh");
-  if (needsFullAppCheck) {
-    const restartHint = "quorate up   (starts the old cluster again, once its module loads)";
-    await checkApp(
-      settings.app,
-      "run",
-      [restartHint],
-      `cluster "${name}" is stopped, and has all its data`,
-    );
-  }
   if (settings.restoreFrom === undefined) {
     printDeleted(context, name, old.delete());
     return settings;

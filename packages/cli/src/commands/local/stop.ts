@@ -5,7 +5,7 @@ import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import type { LocalCluster, LocalNodeState } from "../../local-cluster/local-cluster.ts";
 import { needsRoles } from "../../target/node-selector.ts";
-import { checkApp, safeAppCheckDepth } from "../../local-cluster/processes/check-app.ts";
+import { checkAppBeforeStopping } from "../../local-cluster/processes/check-app.ts";
 import { requireLocalCluster } from "../../target/resolve-target.ts";
 import {
   graceOption,
@@ -94,8 +94,11 @@ async function restart(
   const cluster = requireLocalCluster(context);
   using clusterLock = await acquireClusterLock(context, cluster.name, null);
   const ids = await selectLocalNodes(context, cluster, selectors, ["running", "paused"]);
-  await checkApp(cluster.file.app, safeAppCheckDepth(cluster.nodes()));
-  await stopNodes(context, cluster, ids, options.grace);
+  const stoppedId = await checkAppBeforeStopping(cluster.file.app, cluster.nodes(), ids, (id) =>
+    stopNodes(context, cluster, [id], options.grace),
+  );
+  const otherIds = ids.filter((id) => id !== stoppedId);
+  await stopNodes(context, cluster, otherIds, options.grace);
   await startNodes(context, cluster, ids, { ...options, clusterLock });
 }
 

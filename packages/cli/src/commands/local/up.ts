@@ -1,5 +1,5 @@
 import { resolve } from "node:path";
-import { LIMITS, type NodeId, SLOW } from "@quorate/wire";
+import { DEFINE_APPLICATION_WARNING, LIMITS, type NodeId, SLOW } from "@quorate/wire";
 
 import type { ClusterReport } from "../../cluster/health/report-types.ts";
 import { CatchUpTracker, haveCaughtUp } from "../../cluster/health/cluster-progress.ts";
@@ -26,8 +26,9 @@ import { findFailures, readLogTail } from "../../local-cluster/folders/node-log.
 import { findSetAside } from "../../local-cluster/set-aside.ts";
 import { httpAddressesOf, updateHttpAndEtcdPorts } from "../../local-cluster/side-ports.ts";
 import { expandTilde } from "../../input/input-file.ts";
-import { checkApp, safeAppCheckDepth } from "../../local-cluster/processes/check-app.ts";
+import { checkApp, stoppedNodeId } from "../../local-cluster/processes/check-app.ts";
 import { describeStartingNodes } from "../../local-cluster/processes/start-progress.ts";
+import { reportStateMachine } from "../../cluster/reports/state-machine-lines.ts";
 import { reportFields } from "../../cluster/reports/status-table.ts";
 import { processJson, startedNodesTable } from "../../cluster/reports/nodes-table.ts";
 import type { JsonValue } from "../../output/json.ts";
@@ -118,13 +119,12 @@ interface Startup {
 
 /**
  * Checks the state machine module that the nodes will run: the one from `--app`, or else the one
- * saved with the existing cluster. If the module is the same as before and no node needs starting,
- * only the module's syntax and imports are checked (the "link" check).
+ * saved with the existing cluster. If no node is down, only its syntax and imports are checked.
  */
 async function checkAppModule(
   { app: requestedApp }: RequestedSettings,
   existing: LocalCluster | null,
-  { isFresh, backup }: { isFresh: boolean; backup: BackupArgument | null },
+  backup: BackupArgument | null,
 ): Promise<void> {
   const app = requestedApp ?? existing?.file.app;
   if (backup !== null) checkHasApp(backup, app);
@@ -132,12 +132,9 @@ async function checkAppModule(
     "repeat this command with --app FILE",
     "quorate down --purge   (deletes the cluster, with its --app)",
   ];
-  const nodes = existing?.nodes() ?? [];
-  const changesNothing =
-    !isFresh && app === existing?.file.app && nodes.every(({ state }) => state !== "down");
   await checkApp(
     app,
-    changesNothing ? "link" : safeAppCheckDepth(nodes),
+    existing === null ? "n1" : stoppedNodeId(existing.nodes()),
     requestedApp === undefined ? savedAppRemedies : [],
   );
 }
@@ -156,15 +153,10 @@ async function openOrCreate(
   requested: RequestedSettings,
   { isFresh, backup }: { isFresh: boolean; backup: BackupArgument | null },
 ): Promise<{ cluster: LocalCluster; isNew: boolean }> {
-  if (isFresh) {
-    await checkAppModule(requested, LocalCluster.open(context.stateRoot, name), {
-      isFresh,
-      backup,
-    });
-  }
+  if (isFresh) await checkAppModule(requested, LocalCluster.open(context.stateRoot, name), backup);
   const settings = isFresh ? await deleteOrSetAsideOldCluster(context, name, requested) : requested;
   const existing = openForUp(context.stateRoot, name, settings);
-  if (!isFresh) await checkAppModule(settings, existing, { isFresh, backup });
+  if (!isFresh) await checkAppModule(settings, existing, backup);
   if (existing !== null) {
     checkRestoreAllowed(existing, backup);
     await updateHttpAndEtcdPorts(existing, settings);
@@ -314,6 +306,11 @@ function connectionJsonFields({ keyPath, file }: LocalCluster): Record<string, J
   };
 }
 
+function warnIfDeprecated({ printer }: CommandContext, report: ClusterReport | null): void {
+  if (report === null || reportStateMachine(report)?.log !== "calls") return;
+  printer.note(`warning: ${DEFINE_APPLICATION_WARNING}`);
+}
+
 function printRunning(
   context: CommandContext,
   { cluster, startedAtMs }: Startup,
@@ -335,6 +332,7 @@ function printRunning(
   }
   const startProgress = describeStartingNodes(nodes);
   if (startProgress !== "") printer.line(`${printer.paint("warning", "!")} ${startProgress}`);
+  warnIfDeprecated(context, report);
   printer.table(startedNodesTable(nodes, report?.nodes ?? []), "readable");
   printConnectionHints(context, cluster);
   const nextSteps = ["put hello world", "get hello", "kill leader --wait", "dash", "tour", "down"];

@@ -13,7 +13,7 @@ import {
 } from "../../cluster/health/members.ts";
 import { observeCluster } from "../../cluster/observation/observe.ts";
 import { HEALTH_TONES } from "../../cluster/reports/status-table.ts";
-import { checkApp, safeAppCheckDepth } from "../../local-cluster/processes/check-app.ts";
+import { checkApp } from "../../local-cluster/processes/check-app.ts";
 import type { Painter } from "../../output/colors.ts";
 import { jsonCount, type JsonValue } from "../../output/json.ts";
 import type { Table } from "../../output/table.ts";
@@ -126,7 +126,7 @@ async function replaceLocal(
   using _lock = await acquireClusterLock(context, cluster.name, null);
   cluster.reload();
   cluster.node(id);
-  await checkApp(cluster.file.app, safeAppCheckDepth(cluster.nodes(), nextFreeId(cluster)));
+  await checkApp(cluster.file.app, cluster.nodes().length > 1 ? nextFreeId(cluster) : null);
   await removeLocalNode(context, cluster, id, { ...KEEP_DATA_OPTIONS, force: flags.force });
   const added = await addLocalNode(context, cluster, null, ADD_AND_WAIT);
   context.printer.printJsonDocument("ReplaceResult", { id, withId: added.id });

@@ -1,0 +1,105 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { mkdtempSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+
+import { until } from "@quorate/testkit/eventually";
+import { inspectDirectory } from "../../../node/src/inspection/inspect-directory.ts";
+import { LocalQuorate } from "./local-quorate.ts";
+
+const LONG_TIMEOUT = ["--timeout", "60s"];
+
+function writeCounter({ stateHome }: LocalQuorate, define: string): string {
+  const path = join(stateHome, `${define}.mjs`);
+  const source = `import { ${define} } from "${new URL("../../../../dist/client.js", import.meta.url).href}";
+    export default ${define}({ n: 0 }).command("add", (state) => ++state.n);`;
+  writeFileSync(path, source);
+  return path;
+}
+
+async function add(quorate: LocalQuorate): Promise<number> {
+  return Number(await quorate.succeed("apply", "add", ...LONG_TIMEOUT));
+}
+
+async function stateMachineOf(quorate: LocalQuorate): Promise<{ log: string }> {
+  return JSON.parse((await quorate.run(["status", "-o", "json"])).stdout).stateMachine;
+}
+
+/** Stops the cluster, and rebuilds n1's state without the module. */
+async function assertVerifiesOffline(quorate: LocalQuorate): Promise<void> {
+  await quorate.succeed("down");
+  const { verdict, facts } = await inspectDirectory({
+    directory: join(quorate.nodeDirectory("n1"), "data"),
+    scratchDirectory: mkdtempSync(join(quorate.stateHome, "scratch-")),
+    verifiesContent: true,
+    onProgress: () => undefined,
+  });
+  assert.equal(verdict, "intact");
+  assert.match(JSON.stringify(facts), /"hasApplication":true.*"stateHash":"\w{16}"/u);
+}
+
+test("status follows the move to effects, after which the cluster can be recovered, but not moved back", async (t) => {
+  const quorate = await LocalQuorate.prepare(t, 2);
+  const oldModule = writeCounter(quorate, "defineApplication");
+  await quorate.up("-n", "2", "--app", oldModule);
+  assert.match(
+    (await quorate.run(["up"])).stderr,
+    /^warning: defineApplication is deprecated.*\n$/u,
+  );
+  assert.equal(await add(quorate), 1);
+  assert.deepEqual(await stateMachineOf(quorate), { log: "calls", waitsFor: [] });
+  const refusal = await quorate.runApart(["archive", join(quorate.stateHome, "archive")]);
+  assert.match(refusal.stderr, /cannot be archived[^]*defineStateMachine/u);
+
+  await quorate.succeed("up", "--app", writeCounter(quorate, "defineStateMachine"));
+  await quorate.succeed("restart", "n1");
+  assert.match((await quorate.run(["status"])).stderr, /do not edit.*waits for n2 to restart/u);
+  await quorate.succeed("stop", "n2");
+  assert.deepEqual(await stateMachineOf(quorate), { log: "moving", waitsFor: ["n2 to be up"] });
+  assert.doesNotMatch((await quorate.run(["up"])).stderr, /deprecated/u);
+  await until("effects", async () => /may be edited/u.test((await quorate.run(["status"])).stderr));
+  assert.equal(await add(quorate), 2);
+
+  await quorate.succeed("kill", "n2");
+  const plan = /(?<=--apply )\w+/u.exec(await quorate.succeed("recover"))?.[0] ?? "";
+  await quorate.succeed("recover", "--apply", plan, "--lost", "n2");
+  assert.equal(await add(quorate), 3);
+
+  const backup = join(quorate.stateHome, "counter.snap");
+  await quorate.succeed("snapshot", "save", backup);
+  const restore = ["up", "-n", "1", "--fresh", "-y", "--from", backup];
+  const { stderr } = await quorate.fail(1, ...restore, "--app", oldModule);
+  assert.match(stderr, /has moved to defineStateMachine[^]*has all its data/u);
+  await quorate.succeed(...restore);
+  assert.equal(await add(quorate), 4);
+  await assertVerifiesOffline(quorate);
+});
+
+test("a state machine is restored from its archive to a time between two commands", async (t) => {
+  const quorate = await LocalQuorate.prepare(t, 1);
+  const archive = join(quorate.stateHome, "archive");
+  await quorate.up("-n", "1", "--app", writeCounter(quorate, "defineStateMachine"));
+  const archiver = quorate.spawn(["archive", archive, ...LONG_TIMEOUT]);
+  t.after(() => archiver.kill("SIGKILL"));
+  const untilArchived = async (): Promise<string> => {
+    const now = new Date().toISOString();
+    await until("the archive to reach the present", async () => {
+      await quorate.succeed("lease", "grant", "1h");
+      const { code, stdout } = await quorate.run(["snapshot", "status", archive, "-o", "json"]);
+      return code === 0 && JSON.parse(stdout).histories[0].spans[0].to.time > now;
+    });
+    return now;
+  };
+  await untilArchived();
+  assert.equal(await add(quorate), 1);
+  const time = await untilArchived();
+  assert.equal(await add(quorate), 2);
+  await untilArchived();
+  archiver.kill("SIGTERM");
+  await once(archiver, "close");
+  await assertVerifiesOffline(quorate);
+
+  await quorate.succeed("up", "-n", "1", "--fresh", "-y", "--from", archive, "--to", time);
+  assert.equal(await add(quorate), 2);
+});
