@@ -34,6 +34,14 @@ const SAMPLES: Readonly<Record<ClientCommand["kind"], ClientCommand>> = {
   keepSession: { kind: "keepSession", sessionId: 1 },
   closeSession: { kind: "closeSession", sessionId: 1 },
   application: { kind: "application", command: bytes("add") },
+  machine: {
+    kind: "machine",
+    step: "outcome",
+    base: 0,
+    offset: 0,
+    label: bytes("add"),
+    body: bytes(""),
+  },
   changeAccess: { kind: "changeAccess", changes: [{ kind: "disableAuth" }] },
 };
 
