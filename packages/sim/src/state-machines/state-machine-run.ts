@@ -40,7 +40,7 @@ export async function runStateMachines(testbed: Testbed, plan: SimulationPlan): 
     hasLargeEffects && random.chance(0.02) ? LARGE_EFFECTS_BYTES : random.below(600);
   const checker = new ListChecker();
   // A low quota makes compaction frequent.
-  const { cluster, machines } = deploy(testbed, checker, hasLargeEffects ? 600_000 : 30_000);
+  const { cluster, machines } = deploy(testbed, plan, checker, hasLargeEffects ? 600_000 : 30_000);
   const admin = revokeRolesAtRandom(launch(testbed, cluster, "admin"));
   await eventually(() => admin.phase === "revoking", "authentication is not enabled");
   const programs = USERS.map((name) => launch(testbed, cluster, name));
@@ -75,6 +75,7 @@ export async function runStateMachines(testbed: Testbed, plan: SimulationPlan): 
 
 function deploy(
   testbed: Testbed,
+  plan: SimulationPlan,
   checker: ListChecker,
   stateMaxBytes: number,
 ): { cluster: Deployment; machines: ReadonlyMap<string, LoggedMachine> } {
@@ -83,7 +84,7 @@ function deploy(
   const machines = new Map<string, LoggedMachine>();
   const cluster = new Deployment(testbed, {
     name: CLUSTER_ID,
-    hosts: nodeNames(random.pick([1, 3, 3, 3, 3, 5])),
+    hosts: nodeNames(Math.min(5, plan.configuration.voters.length)),
     issuer: "ownCa",
     storeLimits: { ...DEFAULT_STORE_LIMITS, maxBytes: MACHINE_QUOTA_FACTOR * stateMaxBytes },
     // An overloaded leader refuses an entry in the middle of a chain.
