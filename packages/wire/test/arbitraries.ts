@@ -211,6 +211,7 @@ const NODE_STATUS: Shape<NodeStatus> = {
   snapshotFailure: fc.option(fc.constant("its snapshot failed its check"), { nil: null }),
   exclusion: fc.option(fc.constant("n2 is a copy; stop it"), { nil: null }),
   differsFrom: orNull(identifier),
+  stateMachineLog: fc.constantFrom(null, "calls", "effects"),
   skippedHashVersion: fc.constantFrom(null, 0, 31),
   applicationHash: orNull(identifier),
   security: orNull(

@@ -71,6 +71,7 @@ const LATER_STATUS = {
   faultsAllowed: false,
   faults: [],
   aimedFaults: [],
+  stateMachineLog: null,
   skippedHashVersion: null,
   applicationHash: null,
   security: null,
