@@ -1,20 +1,10 @@
 /** A queue that hands each job to one worker, without polling: `node docs/examples/job-queue.ts`. */
-import { defineApplication } from "quorate/client";
+import { fileURLToPath } from "node:url";
 import { startCluster } from "quorate/node";
-import { z } from "zod";
+import type jobQueue from "./jobs.ts";
 
-const jobQueue = defineApplication({ waiting: [] as string[], taken: new Map<string, string>() })
-  .command("add", z.string(), ({ waiting }, job) => waiting.push(job))
-  .command("take", z.string(), ({ waiting, taken }, worker) => {
-    // A worker that restarts gets the same job, until it has finished it.
-    const job = taken.get(worker) ?? waiting.shift();
-    if (job !== undefined) taken.set(worker, job);
-    return job;
-  })
-  .command("finish", z.string(), ({ taken }, worker) => taken.delete(worker))
-  .query("next", z.string(), ({ waiting, taken }, worker) => taken.get(worker) ?? waiting[0]);
-
-await using cluster = await startCluster({ application: jobQueue });
+const app = fileURLToPath(import.meta.resolve("./jobs.ts"));
+await using cluster = await startCluster({ settings: { app } });
 const queue = cluster.client.application<typeof jobQueue>();
 
 async function takeJob(worker: string): Promise<string> {

@@ -134,8 +134,8 @@ startCluster({ size: 1 }).then(async (cluster) => {
 `;
 
 /** A state machine in TypeScript, for `--app`. */
-export const COUNTER: string = `import { defineApplication } from "quorate/client";
-export default defineApplication({ total: 0 })
+export const COUNTER: string = `import { defineStateMachine } from "quorate/client";
+export default defineStateMachine({ total: 0 })
   .command("add", (value: unknown): number => Number(value), (state, amount) => (state.total += amount))
   .query("total", ({ total }) => total);
 `;

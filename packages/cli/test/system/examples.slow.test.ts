@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { globSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { copyFileSync, globSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 
@@ -62,11 +62,13 @@ function runTwiceOnOneCluster(context: TestContext, source: string): ReturnType<
   writeFileSync(join(folder, "example.mts"), example);
   writeFileSync(join(folder, "kept-cluster.mjs"), KEPT_CLUSTER);
   writeFileSync(join(folder, "two-runs.mjs"), TWO_RUNS);
+  copyFileSync(join(EXAMPLES, "jobs.ts"), join(folder, "jobs.ts"));
   return runFile(join(folder, "two-runs.mjs"));
 }
 
-/** The ledger is a module for daemons, which state-machine-page.slow.test.ts runs. */
-const isProgram = (name: string): boolean => name.endsWith(".ts") && name !== "ledger.ts";
+/** Two are state machines, which state-machine-page.slow.test.ts and job-queue.ts run. */
+const isProgram = (name: string): boolean =>
+  name.endsWith(".ts") && !["ledger.ts", "jobs.ts"].includes(name);
 
 // Rules: S30
 for (const file of readdirSync(EXAMPLES).filter(isProgram)) {

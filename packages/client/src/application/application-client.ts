@@ -10,7 +10,7 @@ import { RefusalError } from "./refusal-error.ts";
 
 /**
  * Maps the name of each command, or of each query, to its signature. `Definition` is the type of an
- * application made with `defineApplication`.
+ * application made with `defineStateMachine`.
  */
 export type CallsByName<
   Definition extends ApplicationTypes,
@@ -34,7 +34,7 @@ export type CallArguments<Call, Options> =
 export type CallResult<Call> = Call extends CallSignature ? Call["result"] : never;
 
 /**
- * Calls the commands and queries of an application made with `defineApplication`. If a handler
+ * Calls the commands and queries of an application made with `defineStateMachine`. If a handler
  * throws a `RefusalError`, the call rejects with it. Bad input or any other failure of a handler
  * rejects with the code `invalid`.
  */
@@ -88,13 +88,14 @@ function encodeCall(name: string, input: unknown): Uint8Array {
 
 /**
  * Returns the result in `reply`, or throws the error that the reply reports. If the cluster's
- * application was not made with `defineApplication`, the reply cannot be decoded. The thrown error
+ * application was not made with `defineStateMachine`, the reply cannot be decoded. The thrown error
  * then has `outcomeIfUndecodable` as its outcome, which says whether the call may have taken effect.
  */
 function decodeReply(reply: Uint8Array, outcomeIfUndecodable: RequestError["outcome"]): unknown {
   const status = readReplyStatus(reply);
   if (status === null) {
-    const message = "the cluster's application was not made with defineApplication";
+    const message =
+      "the cluster's application was not made with defineApplication or defineStateMachine";
     throw new RequestError("invalid", outcomeIfUndecodable, { message });
   }
   const value = readReplyValue(reply);

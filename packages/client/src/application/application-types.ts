@@ -2,7 +2,7 @@ import type { Validator } from "../recipes/decoder.ts";
 
 /**
  * An application is a custom state machine that the cluster replicates. This is one member's
- * instance of an application created with `defineApplication`. The node calls its methods with
+ * instance of an application created with `defineStateMachine`. The node calls its methods with
  * encoded bytes.
  */
 export interface TypedApplication {
@@ -32,9 +32,9 @@ export interface TypedApplication {
   hash(): Uint8Array;
 }
 
-/** A command's log index and timestamp, which are the same on every member. */
+/** A command's position in the log, and its timestamp. */
 export interface HandlerContext {
-  /** The index of its log entry. */
+  /** Grows with each command. With `defineApplication`, it is the index of the command's log entry. */
   readonly index: number;
   /** The leader's clock, in ms since 1970. It is not monotonic. */
   readonly timeMs: number;
@@ -70,7 +70,7 @@ export interface ApplicationDefinition<
   Queries = never,
 > extends ApplicationTypes<Commands, Queries> {
   (): TypedApplication;
-  /** Adds a command. `run` changes the state in place, and must be synchronous and deterministic. */
+  /** Adds a command. `run` changes the state in place, and must be synchronous. */
   command<Name extends string, Value, Result, Input = Value>(
     name: Name,
     input: Validator<Value, Input>,
