@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { existsSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
 import { join } from "node:path";
 import { test } from "node:test";
 
@@ -14,11 +15,19 @@ const LEDGER = join(REPOSITORY, "docs/examples/ledger.ts");
 const THROWING_MODULE = 'setInterval(() => {}, 1000); throw new Error("oops"); export default {};';
 const HEALTHY = ["status", "--wait", "healthy", "--timeout", "60s"];
 
-/** Writes a version of the ledger with these further members, and returns its path. */
+/**
+ * Writes a version of the ledger with these further members, and returns its path. It logs calls, so
+ * a node loads it once, and uses its `hash`.
+ */
 function ledgerWith({ stateHome }: LocalQuorate, name: string, members: string): string {
   const path = join(stateHome, `${name}.mjs`);
-  const source = `import ledger from ${JSON.stringify(LEDGER)};
+  const source = `import ledger from "./calls.mts";
     export default Object.assign(ledger(), { ${members} });`;
+  const calls = readFileSync(LEDGER, "utf8")
+    .replaceAll("defineStateMachine", "defineApplication")
+    .replace("quorate/client", join(REPOSITORY, "dist/client.js"))
+    .replace('"zod"', JSON.stringify(createRequire(LEDGER).resolve("zod")));
+  writeFileSync(join(stateHome, "calls.mts"), calls);
   writeFileSync(path, source);
   return path;
 }
@@ -71,8 +80,8 @@ test("up --secure --app: the 'user add' command that 'up' suggests creates a use
   assert.match(await quorate.succeed("--credentials", file, "query", "accounts"), /ann/u);
 });
 
-test(`${PAGE}: the example crash test of the ledger passes`, async (t) => {
-  const [ledger = "", source = "", ...others] = programsOf(PAGE);
+test(`${PAGE}: the example tests pass`, async (t) => {
+  const [ledger = "", source = "", migration = "", ...others] = programsOf(PAGE);
   assert.equal(
     ledger.trim(),
     readFileSync(LEDGER, "utf8")
@@ -82,6 +91,7 @@ test(`${PAGE}: the example crash test of the ledger passes`, async (t) => {
   assert.deepEqual(others, [], "a new example needs a test");
   const program = source.replace('"docs/examples/ledger.ts"', JSON.stringify(LEDGER));
   assert.deepEqual(await runApplication(t, program, 0), [0, "", ""]);
+  assert.deepEqual(await runApplication(t, migration, 0), [0, "", ""]);
 });
 
 /** `move-leader` refuses a node that leads already. */
