@@ -1,3 +1,4 @@
+import { totalmem } from "node:os";
 import { Worker } from "node:worker_threads";
 import type { Clock } from "../ports/clock.ts";
 import type { EncodedState } from "./effects.ts";
@@ -18,8 +19,11 @@ export class ThreadRunner implements HandlerRunner {
   /** @param heapMaxBytes For each thread. Infinity leaves it to Node.js. */
   constructor(path: string, clock: Clock, heapMaxBytes: number) {
     this.#heapMaxBytes = heapMaxBytes;
+    const growthMaxBytes = Math.min(heapMaxBytes, totalmem() / 3);
     const create = (name: string): WatchedThread =>
-      new WatchedThread(clock, (progress) => this.#startWorker(name, { path, progress }));
+      new WatchedThread(clock, growthMaxBytes, (progress) =>
+        this.#startWorker(name, { path, progress }),
+      );
     this.#threads = { command: create("commands"), query: create("queries") };
   }
 

@@ -9,6 +9,7 @@ import { DECODING, type FromThread, POSITION, STEP, type ToThread } from "./thre
 const CHECKS_PER_TIMEOUT = 10;
 /** How long a replacement thread may take to load the module. */
 const LOAD_TIMEOUT_MS = 60_000;
+const MEMORY_CHECK_MS = 10;
 
 interface Thread {
   readonly worker: Worker;
@@ -24,15 +25,19 @@ type Job = { readonly batch: Batch; readonly done: (result: BatchResult) => void
  */
 export class WatchedThread {
   readonly #clock: Clock;
+  readonly #growthMaxBytes: number;
   readonly #startWorker: (progress: Int32Array) => Worker;
   /** The first one is running. */
   readonly #jobs: Job[] = [];
   #thread: Thread | null = null;
   #watchdog: Timer | null = null;
+  #memoryCheck: Timer | null = null;
   #isClosed = false;
 
-  constructor(clock: Clock, startWorker: (progress: Int32Array) => Worker) {
+  /** @param growthMaxBytes How much the process may grow during one call. */
+  constructor(clock: Clock, growthMaxBytes: number, startWorker: (progress: Int32Array) => Worker) {
     this.#clock = clock;
+    this.#growthMaxBytes = growthMaxBytes;
     this.#startWorker = startWorker;
   }
 
@@ -60,6 +65,7 @@ export class WatchedThread {
     this.#isClosed = true;
     this.#thread = null;
     this.#watchdog?.cancel();
+    this.#memoryCheck?.cancel();
   }
 
   #runFirstJob(): void {
@@ -78,6 +84,7 @@ export class WatchedThread {
       calls: joinRecords(batch.calls),
     });
     if (this.#watchdog === null) this.#watch(thread, batch.timeoutMs, 0);
+    if (this.#memoryCheck === null) this.#watchMemory(thread, null);
   }
 
   #finishJob(result: BatchResult): void {
@@ -109,11 +116,33 @@ export class WatchedThread {
     });
   }
 
+  /**
+   * The heap's limit does not cover buffers, and notices a growing array too late. The kernel would
+   * then kill the node, and the client's retry would kill the next leader.
+   */
+  #watchMemory(thread: Thread, call: { step: number; rssBytes: number } | null): void {
+    this.#memoryCheck = this.#clock.after(MEMORY_CHECK_MS, () => {
+      this.#memoryCheck = null;
+      if (this.#jobs.length === 0) return;
+      const { progress, isLoaded } = thread;
+      const [step, rssBytes] = [Atomics.load(progress, STEP), residentBytes()];
+      if (!isLoaded || rssBytes === null || Atomics.load(progress, POSITION) === DECODING) {
+        return this.#watchMemory(thread, null);
+      }
+      if (call?.step !== step) return this.#watchMemory(thread, { step, rssBytes });
+      if (rssBytes - call.rssBytes <= this.#growthMaxBytes) return this.#watchMemory(thread, call);
+      const limitMib = Math.floor(this.#growthMaxBytes / 2 ** 20);
+      this.#endThread(thread, `the node's memory grew by more than ${limitMib} MiB while it ran`);
+    });
+  }
+
   #endThread(thread: Thread, reason: string): void {
     if (this.#thread !== thread) return;
     this.#thread = null;
     this.#watchdog?.cancel();
     this.#watchdog = null;
+    this.#memoryCheck?.cancel();
+    this.#memoryCheck = null;
     void thread.worker.terminate();
     const position = Math.max(0, Atomics.load(thread.progress, POSITION));
     this.#finishJob({ kind: "interrupted", position, reason });
@@ -134,6 +163,15 @@ export class WatchedThread {
     worker.once("exit", (code) => this.#endThread(thread, `its thread exited with code ${code}`));
     worker.unref();
     return (this.#thread = thread);
+  }
+}
+
+/** Null if the process has no file descriptor left, which Linux needs for the answer. */
+function residentBytes(): number | null {
+  try {
+    return process.memoryUsage.rss();
+  } catch {
+    return null;
   }
 }
 

@@ -25,6 +25,13 @@ import { defineStateMachine } from "${new URL("../../../../dist/client.js", impo
 export default defineStateMachine({ n: 1 })
   .query("n", (state) => state.n)
   .query("wait", String, (_, path) => { writeFileSync(path, ""); while (!existsSync(path + ".go")); return 2; })
+  .query("buffer", (input) => input, (_, [path, mib]) => {
+    const pause = (name) => { writeFileSync(name, ""); while (!existsSync(name + ".go")); };
+    pause(path);
+    const buffer = Buffer.alloc(mib * 2 ** 20, 1);
+    pause(path + ".full");
+    return buffer[0];
+  })
   .query("exit", () => process.exit(3))
   .query("hoard", () => { for (let list; ; ) list = { list }; })
   .query("late", () => Boolean(Promise.reject("a late failure, as this test expects")))
@@ -75,6 +82,22 @@ test("handlers' thread: an exit or a full heap fails one call, and a late except
   assert.match(String(await run("exit")), /code 3/u);
   assert.match(String(await run("hoard")), /memory/u);
   assert.deepEqual([await run("late"), await run("n", undefined, null)], [true, 1]);
+});
+
+test("handlers' thread: a call's memory is also limited outside the heap", async (t) => {
+  const { path, clock, run } = await start(t);
+  const allocate = async (mib: number) => {
+    const result = run("buffer", [`${path}.${mib}`, mib]);
+    for (const pause of [`${path}.${mib}`, `${path}.${mib}.full`]) {
+      await until("the call pauses", () => existsSync(pause));
+      clock.pass(20);
+      writeFileSync(`${pause}.go`, "");
+    }
+    return result;
+  };
+  assert.equal(await allocate(8), 1);
+  assert.match(String(await allocate(256)), /grew by more than 64 MiB/u);
+  assert.equal(await run("n"), 1);
 });
 
 test("handlers' thread: a caller's keys cannot change a built-in, but may have a built-in's name", async (t) => {
