@@ -6,7 +6,7 @@ import { ListCluster } from "./list-cluster.ts";
 import { type Scene, test } from "./scene.ts";
 
 const FAILED = { code: "invalid", outcome: "notApplied" };
-const QUOTA_BYTES = 50_000;
+const QUOTA_BYTES = 40_000;
 const storeLimits = { ...DEFAULT_STORE_LIMITS, maxBytes: MACHINE_QUOTA_FACTOR * QUOTA_BYTES };
 
 async function start(scene: Scene, options?: Partial<DeploymentOptions>): Promise<ListCluster> {

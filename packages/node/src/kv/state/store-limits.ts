@@ -37,9 +37,9 @@ interface StoreSize {
 
 /**
  * A state machine's encoded state counts this many times against the quota, because it is decoded
- * for the draft, for queries and for compaction.
+ * for the draft, for queries and for compaction. Small objects grow up to twentyfold when decoded.
  */
-export const MACHINE_QUOTA_FACTOR = 8;
+export const MACHINE_QUOTA_FACTOR = 32;
 
 /**
  * The size that counts against `limits.maxBytes`. Old versions do not count, because they are

@@ -5,7 +5,7 @@ import type { ServiceDependencies } from "../member-parts.ts";
 
 /** Fewer effects are not worth starting a thread, unless the quota is near. */
 const EFFECTS_MIN_BYTES = 4 * 1024 * 1024;
-const BACKLOG_MIN_BYTES = 1024 * 1024;
+const BACKLOG_MIN_BYTES = 256 * 1024;
 const PAUSE_MS = 250;
 const PAUSE_AFTER_FAILURE_MS = 30_000;
 
@@ -34,7 +34,8 @@ export class JournalCompactor {
   get isBehind(): boolean {
     const journal = this.#node.store.machine?.journal ?? null;
     if (journal === null || !this.#isBusy || this.#hasFailed) return false;
-    return journal.effectsBytes > 2 * this.#thresholdBytes(journal) + BACKLOG_MIN_BYTES;
+    const allowedBytes = Math.min(2 * this.#thresholdBytes(journal), Math.max(0, this.#roomBytes));
+    return journal.effectsBytes > allowedBytes + BACKLOG_MIN_BYTES;
   }
 
   check(): void {
