@@ -1,6 +1,7 @@
 /* A cluster moves from defineApplication to defineStateMachine. */
 import assert from "node:assert/strict";
 import type { DeploymentOptions } from "../../../sim/src/applications/deployment.ts";
+import { DEFAULT_STORE_LIMITS, MACHINE_QUOTA_FACTOR } from "../../src/kv/state/store-limits.ts";
 import { ListCluster } from "./list-cluster.ts";
 import { type Scene, test } from "./scene.ts";
 
@@ -152,5 +153,22 @@ for (const source of ["snapshot", "log"]) {
     await cluster.restart(cluster.hosts);
     await untilMoved(scene, cluster);
     await assert.rejects(cluster.restart(["n1"], OLD), /has moved to defineStateMachine/u);
+  });
+}
+
+for (const [sizeBytes, kind] of [
+  [39_000, "effects"],
+  [41_000, "moving"],
+] as const) {
+  test(`move to effects: a state of ${sizeBytes} bytes, with room for 40,000, ends as ${kind}, and puts go on`, async (scene) => {
+    const storeLimits = { ...DEFAULT_STORE_LIMITS, maxBytes: MACHINE_QUOTA_FACTOR * 40_000 };
+    const cluster = await startWithCalls(scene, { storeLimits });
+    await cluster.apply("fill", sizeBytes);
+    await cluster.restart(cluster.hosts);
+    await scene.runFor(10_000);
+    assert.deepEqual(cluster.logKinds, [kind, kind, kind]);
+    await scene.until(cluster.client.put("k", "v"));
+    await cluster.apply("add", "new");
+    await cluster.assertItems(["old", sizeBytes, "new"]);
   });
 }

@@ -31,7 +31,11 @@ export function reportStateMachine({ nodes, leader }: ClusterReport): StateMachi
   if (members.some(({ status }) => isHeldBelowEffects(status))) {
     waitsFor.push("quorate finish-upgrade");
   }
-  if (waitsFor.length === 0) waitsFor.push("a leader that reaches every member to log the state");
+  if (waitsFor.length === 0) {
+    waitsFor.push(
+      "a leader that reaches every member to log the state; if that lasts, see the leader's log",
+    );
+  }
   return { log: "moving", waitsFor };
 }
 

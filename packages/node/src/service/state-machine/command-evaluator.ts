@@ -5,7 +5,7 @@ import { encodeOutcome, interruptedReply } from "../../handlers/outcome.ts";
 import { LABEL_MAX_BYTES } from "../../kv/commands/machine-entry-codec.ts";
 import type { LoggedMachine } from "../../kv/logged-machine.ts";
 import { hasFeature } from "../../kv/primitives/features.ts";
-import { MACHINE_QUOTA_FACTOR } from "../../kv/state/store-limits.ts";
+import { bytesAgainstQuota, MACHINE_QUOTA_FACTOR } from "../../kv/state/store-limits.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { Refusal } from "../refusal.ts";
 import { DISCONNECTED, type WriteWindow } from "../writes/write-window.ts";
@@ -52,6 +52,8 @@ export class CommandEvaluator {
   #moveAtMs = -Infinity;
   #poll: Timer | null = null;
   #snapshotTimer: Timer | null = null;
+  /** Encoding the state is slow, so a node that found it too large does not try again. */
+  #isTooLargeToMove = false;
   #isScheduled = false;
   #isStopped = false;
 
@@ -171,6 +173,7 @@ export class CommandEvaluator {
     return (
       driver.live.role === "leader" &&
       hasFeature(store, "loggedEffects") &&
+      !this.#isTooLargeToMove &&
       clock.nowMs() >= this.#moveAtMs &&
       roster.allPeersApplyEffects()
     );
@@ -184,6 +187,7 @@ export class CommandEvaluator {
     if (verdict === "pending") return this.#advanceLater();
     draft.majority?.close();
     if (verdict === "own") {
+      if (this.#machine.dependsOnCalls && !this.#checkQuota()) return draft.chain.end();
       draft.hasLoggedState = true;
       draft.chain.add("state", EMPTY, this.#machine.replayedImage(), null);
       return this.#advanceSoon();
@@ -193,6 +197,18 @@ export class CommandEvaluator {
     const text = `the application's state differs from that of ${verdict.join(", ")}, so one of them must lead and log theirs`;
     this.#node.log.warn({ code: "application" }, text);
     this.#node.driver.transferLeadership(verdict[0] ?? null, () => undefined);
+  }
+
+  /** The state begins to count against the quota with the move, which cannot be undone. */
+  #checkQuota(): boolean {
+    const { store, config, log } = this.#node;
+    const stateBytes = MACHINE_QUOTA_FACTOR * this.#machine.replayedImage().length;
+    const neededBytes = bytesAgainstQuota(store, config.storeLimits) + stateBytes;
+    if (neededBytes < config.storeLimits.maxBytes) return true;
+    this.#isTooLargeToMove = true;
+    const text = `the state machine goes on logging calls: to log effects, restart the nodes with store-max-bytes well above ${neededBytes}, and memory to match`;
+    log.warn({ code: "application" }, text);
+    return false;
   }
 
   #runNextBatch(draft: Draft): void {
