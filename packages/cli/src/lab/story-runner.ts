@@ -4,6 +4,7 @@ import { CommandError } from "../shell/errors.ts";
 import { pastEvents } from "../cluster/events/past-events.ts";
 import type { NarrationSink } from "./narration.ts";
 import type { CaptionOptions } from "./film/film-editor.ts";
+import type { ShownReply } from "./film/story-recording.ts";
 import type { Daemons } from "./daemons.ts";
 import { LabCluster } from "./lab-cluster.ts";
 import { runLabProgram } from "../process/lab-program.ts";
@@ -93,6 +94,9 @@ export class StoryRunner extends LabCluster {
   showRequest(_id: NodeId, _label: string): Promise<void> {
     return Promise.resolve();
   }
+
+  /** Makes the animation draw the reply to the request of {@link showRequest}. */
+  showReply(_id: NodeId, _reply: ShownReply): void {}
 
   say(text: string): void {
     this.#narration.write({ kind: "text", text });

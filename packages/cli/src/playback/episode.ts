@@ -1,4 +1,5 @@
 import type { NodeId, NodeStatus, Role } from "@quorate/wire";
+import type { Membership } from "./membership.ts";
 
 /**
  * Provides episodes from a live cluster or a recording. An episode is one election or one write,
@@ -107,7 +108,7 @@ export interface NodeSnapshot {
   readonly votes: { readonly from: readonly NodeId[]; readonly needed: number } | null;
   readonly lastIndex: number;
   readonly commitIndex: number;
-  readonly isVoter: boolean;
+  readonly membership: Membership;
   /**
    * The terms of the node's latest entries. Absent if the node's trace cannot be replayed to
    * reconstruct its log.

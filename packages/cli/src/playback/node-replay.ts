@@ -1,5 +1,5 @@
 import type { RaftCore, SavedCheckpoint } from "@quorate/node/playback";
-import { allVoters, CoreReplay, isVoter, majorityOf } from "@quorate/node/playback";
+import { allVoters, CoreReplay, majorityOf } from "@quorate/node/playback";
 import type { Configuration, NodeId, RaftMessage } from "@quorate/wire";
 import { decodeConfiguration } from "@quorate/wire";
 import { entryOf, type Row } from "@quorate/wire/trace";
@@ -10,6 +10,7 @@ import {
   type ElectionAction,
 } from "./decision-wording.ts";
 import type { NodeSnapshot } from "./episode.ts";
+import { membershipIn } from "./membership.ts";
 import { ENTRIES_SHOWN } from "./node-detail.ts";
 import { validateCheckpoint, parseNodeId, parseRole, parseUint } from "./trace-page.ts";
 
@@ -199,7 +200,7 @@ export class NodeReplay {
       ...this.state,
       votedFor: votedFor === null ? null : parseNodeId(votedFor),
       lastIndex: parseUint(entries.at(-3) ?? this.state.lastIndex),
-      isVoter: isVoter(this.configuration, this.id),
+      membership: membershipIn(this.configuration, this.id),
     };
   }
 }
@@ -240,7 +241,7 @@ function captureState(id: NodeId, core: RaftCore, commitIndex: number): NodeSnap
     votes: tallyVotes(core),
     lastIndex: parseUint(core.lastLogIndex),
     commitIndex: parseUint(commitIndex),
-    isVoter: isVoter(core.configuration, id),
+    membership: membershipIn(core.configuration, id),
     logTail: core.termRuns(ENTRIES_SHOWN),
   };
 }

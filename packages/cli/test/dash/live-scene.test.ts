@@ -74,6 +74,17 @@ describe("the dashboard's live cluster diagram", () => {
     assert.deepEqual([nodes[0]?.role, nodes[0]?.electionTimer], ["down", null]);
   });
 
+  it("each side of a partition is judged by the members that it knows", () => {
+    const cluster = SyntheticCluster.healthy(FIVE);
+    partition(cluster);
+    const { members } = statusOf("n2", FIVE.slice(0, 3));
+    cluster.report(["n2"], { members, faults: linkFaultsForNode("n2", CUTS) });
+    assert.deepEqual(
+      sceneIn(cluster).partitionSides.map(({ hasQuorum }) => hasQuorum),
+      [true, true],
+    );
+  });
+
   it("when both ends of a link inject delay and loss, the dashboard diagram shows the combined effect", () => {
     const cluster = SyntheticCluster.healthy(FIVE);
     const weak: Omit<LinkFault, "peer" | "direction"> = { dropRate: 0.5, delayMs: 20 };

@@ -9,7 +9,7 @@ const FOLLOWER: NodeSnapshot = {
   votes: null,
   lastIndex: 1047,
   commitIndex: 1047,
-  isVoter: true,
+  membership: "voter",
   logTail: [{ term: 7, count: 60 }],
 };
 

@@ -122,7 +122,7 @@ function anyNode(id: string, ids: readonly string[]): fc.Arbitrary<SceneNode> {
       "paused",
       "unknown",
     ),
-    membership: fc.constantFrom("voter", "learner", "joining", "leaving"),
+    membership: fc.constantFrom("voter", "learner", "joining", "leaving", "spare", "removed"),
     term: anyNumber,
     votedFor: fc.constantFrom(null, ...ids),
     votes: fc.option(fc.record({ from: fc.subarray([...ids]), needed: fc.nat(5) }), { freq: 2 }),

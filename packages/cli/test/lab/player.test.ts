@@ -84,6 +84,12 @@ test("Raft demo: a membership change without joint consensus ends with two leade
     leaders?.map(({ term }) => term),
     [2, 2],
   );
+  const { partitionSides = [], nodes = [] } = steps.at(-1)?.frameAt(1).scene ?? {};
+  assert.deepEqual(
+    partitionSides.map(({ hasQuorum }) => hasQuorum),
+    [true, true],
+  );
+  assert.deepEqual(new Set(nodes.map(({ membership }) => membership)), new Set(["voter"]));
 });
 
 test("Raft demo: vote requests are shown in one step, and the replies in the next", () => {

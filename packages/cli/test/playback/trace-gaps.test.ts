@@ -14,7 +14,7 @@ const FOLLOWER: NodeSnapshot = {
   votes: null,
   lastIndex: 0,
   commitIndex: 0,
-  isVoter: true,
+  membership: "voter",
 };
 
 /** A trace with one event. The times are the reader's, and the node's clock is `rawSkewMs` ahead. */

@@ -90,15 +90,14 @@ function drawDivider(canvas: Canvas, x: number): void {
   }
 }
 
-/** Names the side with the quorum, when there is no room to draw the sides apart. */
+/** Names the sides with a quorum, when there is no room to draw the sides apart. */
 function drawPartitionSummary(canvas: Canvas, sides: readonly SceneSide[]): void {
   if (sides.length === 0) return;
-  const quorumSide = sides.find(({ hasQuorum }) => hasQuorum);
-  const quorumText =
-    quorumSide === undefined ? "✗ no quorum" : `quorum: ${quorumSide.nodes.join(" ")}`;
+  const quorums = sides.filter(({ hasQuorum }) => hasQuorum).map(({ nodes }) => nodes.join(" "));
+  const quorumText = quorums.length === 0 ? "✗ no quorum" : `quorum: ${quorums.join(" ╏ ")}`;
   const text = shorten(`${sides.length} sides, ${quorumText}`, canvas.width);
   const x = Math.floor((canvas.width - toTerminalCells(text).length) / 2);
-  canvas.write({ x, y: 0 }, text, quorumSide === undefined ? "bad" : "warning");
+  canvas.write({ x, y: 0 }, text, quorums.length === 0 ? "bad" : "warning");
 }
 
 interface Arrow {
@@ -119,10 +118,13 @@ function arrowFor(message: SceneMessage, layout: Layout): Arrow[] {
 
 /**
  * The colour of a message. A null `from` or `to` means the client, whose messages use the same
- * colour as latencies. Routine messages, such as heartbeats, have less prominent colours.
+ * colour as latencies, unless they are lost or refusals. Routine messages, such as heartbeats,
+ * have less prominent colours.
  */
 export function messageTone({ from, to, verdict, isRoutine }: SceneMessage): Tone {
-  if (from === null || to === null) return "latency";
+  if (from === null || to === null) {
+    return verdict === "lost" || verdict === "refused" ? TONE_BY_VERDICT[verdict] : "latency";
+  }
   if (isRoutine === true) return verdict === "request" ? "good" : "dim";
   return TONE_BY_VERDICT[verdict];
 }

@@ -21,7 +21,7 @@ export function liveScene(view: ClusterView, selectedId: NodeId | null): Scene {
       rows.map(({ id }) => id),
       rows.filter((row) => currentStatus(row) !== null).map(({ id }) => id),
       view.report.cuts,
-      votingGroups(view.report.members),
+      (side) => votingGroups(membersKnownTo(side, view)),
     ),
     messages: [],
     hasClient: false,
@@ -33,9 +33,26 @@ function currentStatus({ isStale, status }: NodeRow): NodeStatus | null {
   return isStale ? null : status;
 }
 
+/** The members according to the latest leader among these nodes, or else their most up-to-date log. */
+function membersKnownTo(
+  ids: readonly NodeId[],
+  { rows, report }: ClusterView,
+): readonly MemberStatus[] {
+  const termLed = ({ role, currentTerm }: NodeStatus): number =>
+    role === "leader" ? currentTerm : 0;
+  const [best] = rows
+    .flatMap((row) => (ids.includes(row.id) ? (currentStatus(row) ?? []) : []))
+    .filter(({ members }) => members.length > 0)
+    .toSorted(
+      (a, b) =>
+        termLed(b) - termLed(a) || b.lastLogTerm - a.lastLogTerm || b.lastLogIndex - a.lastLogIndex,
+    );
+  return (best ?? report).members;
+}
+
 const NOTE_BY_CONDITION: Partial<Readonly<Record<NodeCondition, string>>> = {
   staging: "catching up",
-  retired: "removed",
+  retired: "not a member",
   starting: "starting",
   silent: "no reply",
   lost: "unreachable",
@@ -49,7 +66,7 @@ function toSceneNode(row: NodeRow, view: ClusterView, isFocused: boolean): Scene
   const baseNode = {
     id: row.id,
     role,
-    membership: membershipOf(view.report.members.find(({ id }) => id === row.id)),
+    membership: membershipOf(row, view),
     term: row.status?.currentTerm ?? null,
     lastIndex: row.status?.lastLogIndex ?? null,
     commitIndex: row.status?.commitIndex ?? null,
@@ -91,8 +108,12 @@ function noteOf(row: NodeRow, role: SceneNode["role"]): string | null {
   return status.storageState === "ok" ? null : `disk ${status.storageState}`;
 }
 
-function membershipOf(member: MemberStatus | undefined): SceneNode["membership"] {
-  if (member === undefined) return "voter";
+function membershipOf(row: NodeRow, { report }: ClusterView): SceneNode["membership"] {
+  if (row.condition === "retired") return "removed";
+  const member = report.members.find(({ id }) => id === row.id);
+  if (member === undefined) {
+    return report.members.length > 0 && row.status?.members.length === 0 ? "spare" : "voter";
+  }
   if (member.incoming === true) return "joining";
   if (member.role === "voter") return "voter";
   return member.voter ? "leaving" : "learner";
@@ -157,14 +178,14 @@ function isLeaderOf(leader: NodeStatus | null, follower: NodeStatus | null): boo
 
 /**
  * The groups of nodes into which a network partition splits the cluster, and whether each group has
- * a quorum. Empty if there is no partition. A quorum needs a majority in each of `voterSets`, of
- * which there are two during joint consensus.
+ * a quorum. Empty if there is no partition. A quorum needs a majority in each of the side's own
+ * voter sets, of which there are two during joint consensus.
  */
 export function sceneSides(
   ids: readonly NodeId[],
   liveIds: readonly NodeId[],
   cuts: readonly LinkCut[],
-  voterSets: readonly (readonly NodeId[])[],
+  voterSetsOf: (side: readonly NodeId[]) => readonly (readonly NodeId[])[],
 ): SceneSide[] {
   if (cuts.length === 0) return [];
   // Divide the live nodes into sides first, and then add the unresponsive nodes one by one. An
@@ -179,7 +200,7 @@ export function sceneSides(
   if (sides.length < 2) return [];
   const hasQuorum = (nodes: readonly NodeId[]): boolean =>
     tolerableFailures(
-      voterSets,
+      voterSetsOf(nodes),
       nodes.filter((id) => liveIds.includes(id)),
       cuts,
     ) >= 0;

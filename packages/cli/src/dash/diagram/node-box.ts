@@ -45,7 +45,14 @@ const ROLE_STYLES: Readonly<Record<SceneNode["role"], RoleStyle>> = {
   unknown: { glyph: "?", labels: ["unknown"], tone: "dim", borderCharacters: DASHED_FRAME },
 };
 
-const MEMBER_GLYPHS = { voter: "●", learner: "◇", joining: "+", leaving: "-" } as const;
+const MEMBER_GLYPHS = {
+  voter: "●",
+  learner: "◇",
+  joining: "+",
+  leaving: "-",
+  spare: "◌",
+  removed: "◌",
+} as const;
 
 /** An election timer gets the warning colour when less than this fraction of its timeout is left. */
 const TIMER_WARNING_FRACTION = 0.35;

@@ -1,5 +1,6 @@
 import type { NodeId, NodeStatus } from "@quorate/wire";
 import type { StepMessage } from "../../playback/episode.ts";
+import type { Membership } from "../../playback/membership.ts";
 
 /**
  * Everything that the dashboard's cluster diagram draws. The data comes from the nodes' live
@@ -39,8 +40,7 @@ export interface SceneNode {
     | "down"
     | "paused"
     | "unknown";
-  /** `joining` and `leaving`: a voter in only one half of a joint configuration (Raft §6). */
-  readonly membership: "voter" | "learner" | "joining" | "leaving";
+  readonly membership: Membership;
   readonly term: number | null;
   readonly votedFor: NodeId | null;
   /**
@@ -153,6 +153,7 @@ export interface SceneLink {
 /** One side of a partition. */
 export interface SceneSide {
   readonly nodes: readonly NodeId[];
+  /** By the configuration that this side uses, which the other sides may not have. */
   readonly hasQuorum: boolean;
 }
 

@@ -37,15 +37,6 @@ export function createLiveContext(activity: Activity, observed: ObservedFacts): 
   const runningNodes = nodes.flatMap(({ id, unavailableReason }) =>
     unavailableReason === null ? (latestEventByNode.get(id) ?? []) : [],
   );
-  const leaders = runningNodes
-    .filter(({ after }) => after.role === "leader")
-    .toSorted((one, other) => other.after.term - one.after.term);
-  const [mostUpToDateNode] = (
-    runningNodes.length > 0 ? runningNodes : [...latestEventByNode.values()]
-  )
-    .filter(({ configuration }) => configuration.voters.length > 0)
-    .toSorted((a, b) => b.after.lastIndex - a.after.lastIndex)
-    .toSorted((a, b) => lastLogTermOf(b) - lastLogTermOf(a));
   return {
     ...activity,
     ...observed,
@@ -55,9 +46,31 @@ export function createLiveContext(activity: Activity, observed: ObservedFacts): 
     ),
     latestEventByNode,
     runningNodes,
-    leaders,
-    configuration: (leaders[0] ?? mostUpToDateNode)?.configuration ?? null,
+    leaders: leadersAmong(runningNodes),
+    configuration:
+      runningNodes.length > 0
+        ? configurationAmong(runningNodes)
+        : newestConfiguration([...latestEventByNode.values()]),
   };
+}
+
+function leadersAmong(nodes: readonly LiveEvent[]): LiveEvent[] {
+  return nodes
+    .filter(({ after }) => after.role === "leader")
+    .toSorted((one, other) => other.after.term - one.after.term);
+}
+
+/** The configuration that these running nodes go by. Null if none of them has one. */
+export function configurationAmong(nodes: readonly LiveEvent[]): Configuration | null {
+  return leadersAmong(nodes)[0]?.configuration ?? newestConfiguration(nodes);
+}
+
+function newestConfiguration(nodes: readonly LiveEvent[]): Configuration | null {
+  const [mostUpToDateNode] = nodes
+    .filter(({ configuration }) => configuration.voters.length > 0)
+    .toSorted((a, b) => b.after.lastIndex - a.after.lastIndex)
+    .toSorted((a, b) => lastLogTermOf(b) - lastLogTermOf(a));
+  return mostUpToDateNode?.configuration ?? null;
 }
 
 export function isRecent(atMs: number, { nowMs, messageDelayMs }: ObservedFacts): boolean {

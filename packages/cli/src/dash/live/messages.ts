@@ -4,6 +4,7 @@
  * message. An arrow reaches the receiver only if the receiver's trace shows that the message
  * arrived.
  */
+import type { NodeId } from "@quorate/wire";
 import { classifyMessage } from "../../playback/message-wording.ts";
 import {
   messageEndpoints,
@@ -16,7 +17,7 @@ import type { SceneMessage } from "../diagram/scene.ts";
 import type { LiveEvent } from "./activity.ts";
 import { entriesAppendedIn, entriesCommittedIn, userVisibleEntries } from "./entries.ts";
 import { messageLabels } from "./message-labels.ts";
-import { type LiveContext, stateIfStillLeader } from "./live-context.ts";
+import { isRecent, type LiveContext, stateIfStillLeader } from "./live-context.ts";
 
 /** Durations, as multiples of `messageDelayMs`, the time that a message takes between two nodes. */
 const DURATION_FACTORS = {
@@ -157,9 +158,30 @@ function unconfirmedArrow(
 }
 
 /**
+ * Whether a recent heartbeat or other request from `leader` is overdue at `follower`, and none has
+ * arrived since it was sent. This goes by the traces, so it holds whatever the cause is.
+ */
+export function missesHeartbeat(follower: NodeId, leader: NodeId, context: LiveContext): boolean {
+  const { events, nowMs, messageDelayMs, traceReadUntilMs } = context;
+  const knownUntilMs = Math.min(nowMs, traceReadUntilMs?.get(follower) ?? nowMs);
+  const isOverdue = ({ atMs, arrivesAtMs }: LiveEvent): boolean =>
+    arrivesAtMs === null || atMs + DURATION_FACTORS.overdue * messageDelayMs <= knownUntilMs;
+  const latest = events.findLast((event) => {
+    if (!isRecent(event.atMs, context) || !isMessageEvent(event)) return false;
+    const { from, to } = messageEndpoints(event);
+    const { kind, message } = event.fact;
+    const resetsTimer = message.type === "AppendEntries" || message.type === "InstallSnapshot";
+    return (
+      from === leader && to === follower && resetsTimer && (kind === "receive" || isOverdue(event))
+    );
+  });
+  return latest?.fact.kind === "send";
+}
+
+/**
  * Returns the arrow between the client and the leader, if there is one. Traces show when a request
  * completes, but not when its reply is sent. So the reply's arrow is labelled "reply ready", and
- * stops near the leader.
+ * stops near the leader, unless the reply is known to be lost.
  */
 export function clientMessages(context: LiveContext): SceneMessage[] {
   const { recentEvents, nowMs, messageDelayMs } = context;
@@ -183,6 +205,10 @@ export function clientMessages(context: LiveContext): SceneMessage[] {
         : userVisibleEntries(entriesCommittedIn(event), context).some(
             (one) => one.isWrite && one.term === term,
           );
+    const { losesReplies = false } = context.nodes.find(({ id }) => id === nodeId) ?? {};
+    if (isDone && losesReplies && fact.kind !== "readDone") {
+      return [{ from: nodeId, to: null, label: "reply", verdict: "lost", progress }];
+    }
     if (isDone) {
       return [
         {

@@ -1,10 +1,11 @@
 import type { Configuration, NodeId } from "@quorate/wire";
+import { isMember, type Membership, membershipIn } from "../../playback/membership.ts";
 import { sceneSides } from "../diagram/live-scene.ts";
-import type { Scene, SceneNode, NodeInternals } from "../diagram/scene.ts";
+import type { Scene, SceneNode, SceneSide, NodeInternals } from "../diagram/scene.ts";
 import { sceneLog } from "./entries.ts";
 import { clientMessages, messagesInFlight } from "./messages.ts";
 import type { ObservedNode } from "./observed-facts.ts";
-import type { LiveContext } from "./live-context.ts";
+import { configurationAmong, type LiveContext } from "./live-context.ts";
 import { tallyOf } from "./tally.ts";
 
 const UNKNOWN_RAFT_STATE = {
@@ -28,9 +29,11 @@ const NO_LOG = { log: [], snapshot: null, lastApplied: 0 };
  */
 export function animatedScene(context: LiveContext): Scene {
   const { links, configuration } = context;
-  const nodes = context.nodes.map((node) => toSceneNode(node, context));
-  const ids = nodes.map(({ id }) => id);
-  const { voters = ids, votersOutgoing = [] } = configuration ?? {};
+  const partitionSides = sidesOf(context);
+  const nodes = context.nodes.map((node) =>
+    toSceneNode(node, membershipOf(node, partitionSides, context), context),
+  );
+  const { voters = [], votersOutgoing = [] } = configuration ?? {};
   const isJoint = votersOutgoing.length > 0;
   const clientArrows = clientMessages(context);
   return {
@@ -38,14 +41,7 @@ export function animatedScene(context: LiveContext): Scene {
     // Each message is animated individually, so a link needs no traffic indicators, and shows only
     // its faults.
     links: links.map((link) => ({ ...link, messagesPerSecond: null, isReplicating: false })),
-    partitionSides: sceneSides(
-      ids,
-      context.nodes
-        .filter(({ unavailableReason }) => unavailableReason === null)
-        .map(({ id }) => id),
-      links.filter(({ state }) => state === "cut"),
-      isJoint ? [voters, votersOutgoing] : [voters],
-    ),
+    partitionSides,
     messages: [...clientArrows, ...messagesInFlight(context)],
     hasClient: clientArrows.length > 0,
     isAnimated: true,
@@ -53,9 +49,31 @@ export function animatedScene(context: LiveContext): Scene {
   };
 }
 
-function toSceneNode(node: ObservedNode, context: LiveContext): SceneNode {
+function sidesOf(context: LiveContext): SceneSide[] {
+  const { nodes, links } = context;
+  const ids = nodes.map(({ id }) => id);
+  return sceneSides(
+    ids,
+    nodes.filter(({ unavailableReason }) => unavailableReason === null).map(({ id }) => id),
+    links.filter(({ state }) => state === "cut"),
+    (side) => {
+      const { voters = ids, votersOutgoing = [] } =
+        configurationOfSide(side, context) ?? context.configuration ?? {};
+      return votersOutgoing.length > 0 ? [voters, votersOutgoing] : [voters];
+    },
+  );
+}
+
+function configurationOfSide(
+  side: readonly NodeId[],
+  { runningNodes }: LiveContext,
+): Configuration | null {
+  return configurationAmong(runningNodes.filter(({ nodeId }) => side.includes(nodeId)));
+}
+
+function toSceneNode(node: ObservedNode, membership: Membership, context: LiveContext): SceneNode {
   const { id, unavailableReason, nodeFromStatus } = node;
-  const { latestEventByNode, configuration, selectedId } = context;
+  const { latestEventByNode, selectedId } = context;
   const state = latestEventByNode.get(id)?.after ?? nodeFromStatus ?? UNKNOWN_RAFT_STATE;
   const { term, lastIndex, commitIndex } = state;
   const role =
@@ -69,17 +87,14 @@ function toSceneNode(node: ObservedNode, context: LiveContext): SceneNode {
   return {
     id,
     role,
-    membership:
-      configuration === null
-        ? (nodeFromStatus?.membership ?? "voter")
-        : membershipOf(id, configuration),
+    membership,
     term,
     votedFor,
     votes,
     electionTimer: electionTimer === null ? null : electionTimer.leftMs / electionTimer.longestMs,
     lastIndex,
     commitIndex,
-    note: role === "deposedLeader" ? "outdated" : noteOf(node, context),
+    note: noteOf(node, role, membership),
     isFocused: id === selectedId,
     internals,
   };
@@ -102,26 +117,29 @@ function isLeaderKnownInLaterTerm(
 }
 
 function membershipOf(
-  id: NodeId,
-  { voters, votersOutgoing }: Configuration,
-): SceneNode["membership"] {
-  if (!voters.includes(id)) return votersOutgoing.includes(id) ? "leaving" : "learner";
-  return votersOutgoing.length === 0 || votersOutgoing.includes(id) ? "voter" : "joining";
-}
-
-function isMember(id: NodeId, { voters, votersOutgoing, learners }: Configuration): boolean {
-  return [voters, votersOutgoing, learners].some((ids) => ids.includes(id));
+  { id, nodeFromStatus }: ObservedNode,
+  sides: readonly SceneSide[],
+  context: LiveContext,
+): Membership {
+  const { configuration } = context;
+  if (configuration === null) return nodeFromStatus?.membership ?? "voter";
+  const membership = membershipIn(configuration, id);
+  if (membership !== "spare") return membership;
+  // The entry that adds the node may exist only on its own side of a partition.
+  const side = sides.find(({ nodes }) => nodes.includes(id))?.nodes ?? [];
+  return membershipIn(configurationOfSide(side, context) ?? configuration, id);
 }
 
 /** The short label to show with a node, such as "removed". Null if there is none. */
 function noteOf(
-  { id, note = null }: ObservedNode,
-  { configuration, events }: LiveContext,
+  { note = null }: ObservedNode,
+  role: SceneNode["role"],
+  membership: Membership,
 ): string | null {
-  if (configuration === null || isMember(id, configuration)) return note;
-  return events.some((event) => isMember(id, event.configuration))
-    ? "removed"
-    : (note ?? "not a member");
+  if (role === "deposedLeader") return "outdated";
+  if (isMember(membership)) return note;
+  // A follower's membership is already shown, in place of its role.
+  return role === "follower" ? (note ?? "not a member") : membership;
 }
 
 function nodeInternals(

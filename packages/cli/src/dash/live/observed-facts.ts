@@ -34,6 +34,8 @@ export interface ObservedNode {
   /** Why the node is unavailable. Null if it is running and replies. */
   readonly unavailableReason: (typeof UNAVAILABLE_REASONS)[number] | null;
   readonly note?: string | null;
+  /** Set if its replies to writes are known not to reach their clients. Traces do not show that. */
+  readonly losesReplies?: boolean;
   readonly timer?: NodeInternals["electionTimer"];
   /**
    * How to draw the node in the cluster diagram, according to its status reply. Used only if the

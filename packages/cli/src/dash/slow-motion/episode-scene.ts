@@ -87,7 +87,7 @@ function tracedNodeAppearance(state: NodeSnapshot, leaderTerm: number): NodeAppe
   const { role, term, votedFor, votes, lastIndex, commitIndex } = state;
   return {
     role: role === "leader" && term < leaderTerm ? "deposedLeader" : role,
-    membership: state.isVoter ? "voter" : "learner",
+    membership: state.membership,
     term,
     votedFor,
     votes,

@@ -83,8 +83,8 @@ export function statesBefore({ steps }: Episode, at: number): Step["states"] | u
 }
 
 /** A role and a term: "candidate T8". */
-export function roleText({ role, term, isVoter }: NodeSnapshot): string {
-  const shownRole = role === "follower" && !isVoter ? "learner" : role;
+export function roleText({ role, term, membership }: NodeSnapshot): string {
+  const shownRole = role === "follower" && membership !== "voter" ? membership : role;
   return `${shownRole === "preCandidate" ? "pre-candidate" : shownRole} T${term}`;
 }
 

@@ -158,18 +158,12 @@ function leaderLabels(view: ClusterView): readonly string[] {
 /** How many more nodes may fail, which is the first thing an operator wants to know. */
 function formatFaultTolerance(tolerableFailures: number, isLongForm: boolean): string {
   if (!isLongForm) {
-    return tolerableFailures === 0
-      ? "no loss safe"
-      : `${tolerableFailures} loss${pluralSuffix(tolerableFailures)} safe`;
+    return tolerableFailures === 0 ? "none may fail" : `${tolerableFailures} may fail`;
   }
   if (tolerableFailures === 0) return "tolerates no failure";
   return tolerableFailures === 1
     ? "one more loss is safe"
     : `${tolerableFailures} more losses are safe`;
-}
-
-function pluralSuffix(count: number): string {
-  return count === 1 ? "" : "es";
 }
 
 function clockLabel(view: ClusterView, info: HeaderInfo): string {

@@ -3,6 +3,7 @@
  * computed from the same `Scene`, a snapshot of the cluster's state, so they cannot contradict each
  * other.
  */
+import { isMember } from "../../playback/membership.ts";
 import { isAvailable, leadersIn, networkFault } from "../diagram/scene-facts.ts";
 import type { Scene, SceneNode } from "../diagram/scene.ts";
 import { printable } from "../text/format.ts";
@@ -66,7 +67,7 @@ function leaderPart({ id, role }: SceneNode, suffix: string): HeaderPart {
 }
 
 function membersIn({ nodes }: Scene): SceneNode[] {
-  return nodes.filter((node) => node.note !== "removed");
+  return nodes.filter(({ membership }) => isMember(membership));
 }
 
 /**

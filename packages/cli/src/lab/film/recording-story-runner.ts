@@ -6,6 +6,7 @@ import type { NodeLogView } from "../log-picture.ts";
 import { formatFurtherReading, type Simulation, StoryRunner, type Story } from "../story-runner.ts";
 import type { CaptionOptions, FilmEditor } from "./film-editor.ts";
 import { addSimulation } from "./simulated-film.ts";
+import type { ShownReply } from "./story-recording.ts";
 
 /**
  * The delay added to every message. The delay is longer than a disk write, so that all followers
@@ -67,6 +68,10 @@ export class RecordingStoryRunner extends StoryRunner {
     this.#animation.add(this.#animation.recording.request(id, label));
   }
 
+  override showReply(id: NodeId, reply: ShownReply): void {
+    this.#animation.add(this.#animation.recording.reply(id, reply));
+  }
+
   override showLogs(): Promise<void> {
     return this.#updateAnimation();
   }
@@ -92,6 +97,7 @@ export class RecordingStoryRunner extends StoryRunner {
   override async injectFault(id: NodeId, fault: AimedFault): Promise<() => Promise<void>> {
     const { recording } = this.#animation;
     const removeFault = await super.injectFault(id, fault);
+    if (fault.kind === "gate" && fault.message === "PutReply") recording.nodesLosingReplies.add(id);
     const withholdsPeerMessages =
       fault.kind === "gate" && fault.action === "hold" && fault.message !== "PutReply";
     if (withholdsPeerMessages || fault.kind === "link") recording.mayDeliverLate = true;

@@ -48,6 +48,11 @@ export interface Clip {
   readonly frameAt: (progress: number) => LiveFrame;
 }
 
+/** A node's reply to a client: its arrow, and the sentence that explains it. */
+export interface ShownReply extends Pick<SceneMessage, "label" | "shortLabel" | "verdict"> {
+  readonly sentence: string;
+}
+
 export interface RecordingOptions {
   readonly ids: readonly NodeId[];
   readonly isSimulated?: boolean;
@@ -77,6 +82,8 @@ export class StoryRecording {
    * drawn as lost.
    */
   mayDeliverLate: boolean;
+  /** The nodes whose replies to writes are kept from their clients, until these nodes crash. */
+  readonly nodesLosingReplies: Set<NodeId> = new Set();
   readonly #events: LiveEvent[] = [];
   readonly #consumedEventCounts = new Map<NodeId, number>();
   readonly #seenEventKeys = new Set<string>();
@@ -156,7 +163,10 @@ export class StoryRecording {
   crash(ids: readonly NodeId[]): Clip[] {
     const crashed = ids.filter((id) => !this.#downNodeIds.has(id));
     if (crashed.length === 0) return [];
-    for (const id of crashed) this.#downNodeIds.add(id);
+    for (const id of crashed) {
+      this.#downNodeIds.add(id);
+      this.nodesLosingReplies.delete(id);
+    }
     return [
       this.stillClip(
         `${formatList(crashed)} ${crashed.length === 1 ? "crashes" : "crash"}. A node's log, term and vote stay on its disk.`,
@@ -189,19 +199,23 @@ export class StoryRecording {
    * therefore in no trace.
    */
   request(to: NodeId, label: string): Clip {
-    const frame = this.stillClip(`A client sends "${label}" to ${to}.`).frameAt(1);
+    return this.#clientClip(
+      { from: null, to, label, verdict: "request" },
+      `A client sends "${label}" to ${to}.`,
+    );
+  }
+
+  /** A clip that shows the reply to such a request. */
+  reply(from: NodeId, { sentence, ...arrow }: ShownReply): Clip {
+    return this.#clientClip({ from, to: null, ...arrow }, sentence);
+  }
+
+  #clientClip(message: Omit<SceneMessage, "progress">, sentence: string): Clip {
+    const frame = this.stillClip(sentence).frameAt(1);
     return {
       events: [],
       frameAt: (fraction) => {
-        const messages = [
-          {
-            from: null,
-            to,
-            label,
-            verdict: "request",
-            progress: fraction * FLIGHT_FRACTION_SHOWN,
-          } as const,
-        ];
+        const messages = [{ ...message, progress: fraction * FLIGHT_FRACTION_SHOWN }];
         return { ...frame, scene: { ...frame.scene, hasClient: true, messages } };
       },
     };
@@ -285,6 +299,7 @@ export class StoryRecording {
   /** Returns a function that draws the recording as it is now, whatever is added to it later. */
   #createRenderer(): (offsetMs: number, wallMs: number) => LiveFrame {
     const [nowMs, links, down] = [this.#nowMs, this.#links, new Set(this.#downNodeIds)];
+    const losingReplies = new Set(this.nodesLosingReplies);
     // `buildLiveFrame` draws a message as lost if the receiver's trace has been read far enough and
     // shows no receipt. This recording omits some events, so a missing receipt proves nothing. To
     // turn that rule off, report every trace as read only up to time 0.
@@ -300,7 +315,12 @@ export class StoryRecording {
       const nodes = this.options.ids.map((id) =>
         down.has(id)
           ? { id, unavailableReason: "killed" as const }
-          : { id, unavailableReason: null, timer: timers?.get(id) ?? null },
+          : {
+              id,
+              unavailableReason: null,
+              timer: timers?.get(id) ?? null,
+              losesReplies: losingReplies.has(id),
+            },
       );
       return buildLiveFrame(activity, {
         nowMs: nowMs + offsetMs,

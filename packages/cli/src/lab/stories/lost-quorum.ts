@@ -6,17 +6,18 @@ import { applyRecovery, planRecovery, RecoveryError } from "@quorate/wire/recove
 
 import { dialer } from "../../connection/connect.ts";
 import type { StoryRunner, Story } from "../story-runner.ts";
+import { askWithoutLeader } from "./client-exchanges.ts";
 import {
   createAddMemberChange,
   checkSameState,
   formatLeaderIds,
   nextLogIndex,
-  outcomeOf,
   readX,
   SHORT_TIMEOUT,
   startIdleCluster,
   untilVoters,
   votersSeenBy,
+  WHY_LEADER_GIVES_UP,
   writeWithoutCommit,
 } from "./shared-steps.ts";
 
@@ -64,6 +65,8 @@ async function loseMajority(
   await lab.gate("n1", { message: "AppendEntries", index: await nextLogIndex(lab) });
   await writeWithoutCommit(lab, "2");
   await lab.cutOff("n1");
+  await lab.caption(WHY_LEADER_GIVES_UP);
+  await lab.until("n1 steps down", () => formatLeaderIds(lab.nodes) === "");
   await lab.caption("n2 is elected, and commits y=1 for another client.");
   await lab.elect("n2");
   lab.say("n2 is elected, and commits y=1 for another client. Then n2 and n3 both fail.");
@@ -74,14 +77,16 @@ async function loseMajority(
   await lab.kill("n2");
   await lab.kill("n3");
   await lab.cutOff();
-  await lab.until("n1 steps down", () => formatLeaderIds(lab.nodes) === "");
+  await lab.refresh();
   await lab.showLogs();
   const client = lab.client("n1");
   lab.check(
     "n1 is 1 of 3 voters: it can commit neither a write nor the removal of the others",
-    (await outcomeOf(client.put("x", "3", SHORT_TIMEOUT))) === "notApplied" &&
-      (await outcomeOf(client.changeMembers({ kind: "remove", id: "n3" }, SHORT_TIMEOUT))) ===
-        "notApplied",
+    (await askWithoutLeader(lab, "n1", "x=3", () => client.put("x", "3", SHORT_TIMEOUT))) ===
+      "notApplied" &&
+      (await askWithoutLeader(lab, "n1", "remove n3", () =>
+        client.changeMembers({ kind: "remove", id: "n3" }, SHORT_TIMEOUT),
+      )) === "notApplied",
   );
   return { lostWriteClient, lostRevision: revision };
 }

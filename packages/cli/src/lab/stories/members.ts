@@ -201,25 +201,26 @@ export const removedServer: Story = {
     const client = await startIdleCluster(lab, { voters: 4, preVotes: "shown" });
     const term = lab.node("n1").currentTerm;
     lab.say(
-      "n4 is partitioned, and then removed from the cluster. It misses the two entries that remove it. It gets no heartbeats, so it keeps asking the others whether they would vote for it (a pre-vote).",
+      "We drop n1's AppendEntries to n4, and remove n4 from the cluster. It misses the two entries that remove it. It gets no heartbeats, so it keeps asking the others whether they would vote for it (a pre-vote).",
     );
     await lab.caption(
-      "n4 is cut off, and misses the two entries that remove it. It gets no heartbeats, so it keeps asking whether the others would vote for it: a pre-vote, which starts no new term.",
+      "We drop n1's AppendEntries to n4, so it misses the two entries that remove it. Without heartbeats, it asks whether the others would vote for it: a pre-vote. They still have a leader, so they refuse.",
     );
-    await lab.cutOff("n4");
+    const unblockReplication = await lab.gate("n1", { message: "AppendEntries", peer: "n4" });
     await lab.letCampaign("n4");
     await client.changeMembers({ kind: "remove", id: "n4" });
     await lab.quoteNodeEvent("n4", "roleChanged", `pre-votes for term ${term + 1}`);
+    await lab.quoteNodeEvent("n2", "voteRefused", "n4");
     await untilVoters(lab, "n1", "n1 n2 n3");
     lab.check("n4 still considers itself a voter", votersSeenBy(lab, "n4") === "n1 n2 n3 n4");
     await lab.showLogs();
     lab.say(
-      "The partition heals. No node votes for n4. n1 sends it the entries that it missed, and n4 learns that it was removed.",
+      "No node votes for n4. We let n1's messages through again, and n4 learns that it was removed.",
     );
     await lab.caption(
-      "The network heals. Nobody votes for n4. n1 sends it the entries that it has missed, and n4 learns that it was removed.",
+      "We let n1's messages through again. n4 learns that it was removed, and stops asking for votes.",
     );
-    await lab.cutOff();
+    await unblockReplication();
     await lab.quoteNodeEvent("n4", "retired");
     lab.say("A client writes x=2.");
     await lab.caption("n1 has led all along. A client writes x=2.");

@@ -1,4 +1,5 @@
 import type { StoryRunner, Story } from "../story-runner.ts";
+import { askForLeader, askForStaleX, askWithoutLeader } from "./client-exchanges.ts";
 import {
   checkSameState,
   transferLeadership,
@@ -8,6 +9,7 @@ import {
   startIdleCluster,
   outcomeOf,
   readX,
+  WHY_LEADER_GIVES_UP,
   winElection,
   writeWithoutCommit,
 } from "./shared-steps.ts";
@@ -188,6 +190,7 @@ export const evenCluster: Story = {
     lab.say(
       "The link between the two nodes fails. Both are running, and both try to become leader. Neither can distinguish a crashed peer from a broken link. Each first asks whether it would win (a pre-vote), and starts no new term unless it would.",
     );
+    await lab.caption(`We are about to cut the link. ${WHY_LEADER_GIVES_UP}`);
     await lab.caption(
       "The link fails, and neither node can tell that from a crash of the other. n1 gives up leading. Each asks whether it would win an election (a pre-vote), but 1 vote of 2 is no majority.",
     );
@@ -226,10 +229,8 @@ export const minority: Story = {
   furtherReading: "Raft §2 and §8",
   async play(lab) {
     await startIdleCluster(lab, { voters: 3, preVotes: "hidden" });
-    lab.say("We kill n2 and n3. Only n1 is left: 1 of 3 nodes.");
-    await lab.caption(
-      "We kill n2 and n3. n1 no longer hears from a majority, and gives up leading.",
-    );
+    lab.say(`We kill n2 and n3. Only n1 is left: 1 of 3 nodes. ${WHY_LEADER_GIVES_UP}`);
+    await lab.caption(`We kill n2 and n3. ${WHY_LEADER_GIVES_UP}`);
     for (const id of ["n2", "n3"]) await lab.kill(id);
     await lab.quoteNodeEvent("n1", "steppedDown");
     await lab.refresh();
@@ -238,27 +239,38 @@ export const minority: Story = {
     await lab.caption(
       "A client asks n1 to write x=2, and then to read x. n1 refuses both: for all it knows, the other two are running, and have changed x without it.",
     );
-    await lab.showRequest("n1", "x=2");
     const client = lab.client("n1");
     lab.check(
       'the write fails as "not applied", so it is safe to retry',
-      (await outcomeOf(client.put("x", "2", SHORT_TIMEOUT))) === "notApplied",
+      (await askWithoutLeader(lab, "n1", "x=2", () => client.put("x", "2", SHORT_TIMEOUT))) ===
+        "notApplied",
     );
     lab.check(
       "a default (linearizable) read, which must reflect the latest write, also fails",
-      (await outcomeOf(client.get("x", SHORT_TIMEOUT))) === "notApplied",
+      (await askWithoutLeader(lab, "n1", "read x", () => client.get("x", SHORT_TIMEOUT))) ===
+        "notApplied",
+    );
+    await lab.caption(
+      "A client can say that it accepts an old value. Such a stale read needs no majority.",
     );
     lab.check(
       "a read that allows stale data succeeds, and returns 1",
-      (await readX(lab, "n1", "stale")) === "1",
+      (await askForStaleX(lab, "n1")) === "1",
     );
     lab.say("n2 restarts, and 2 of 3 nodes are a majority.");
-    await lab.caption(
-      "n2 restarts, and 2 of 3 nodes are a majority. They elect a leader, and the client tries x=2 again.",
-    );
+    await lab.caption("n2 restarts, and 2 of 3 nodes are a majority. They elect a leader.");
     await lab.start("n2");
     await winElection(lab, "n1");
-    lab.check("the write x=2 now succeeds", (await outcomeOf(client.put("x", "2"))) === "done");
+    await lab.untilCaughtUp("n1");
+    const retry =
+      "The client tries x=2 again, and starts at n2. Only the leader takes writes, so n2 redirects it to n1.";
+    lab.say(retry);
+    await lab.caption(retry);
+    await askForLeader(lab, "n2");
+    lab.check(
+      "the write x=2 now succeeds",
+      (await outcomeOf(lab.client("n2", false).put("x", "2"))) === "done",
+    );
     await lab.untilCaughtUp("n1");
     await lab.showLogs();
   },

@@ -72,10 +72,16 @@ export class FaultyRun {
   }
 
   /** Lets a moment pass, perhaps after a fault or a request, and returns the next frame. */
-  async next(): Promise<LiveFrame> {
+  next(): Promise<LiveFrame> {
     const { real } = this;
     if (real.random.chance(0.05)) this.#disturb();
     if (real.random.chance(0.15)) this.#request();
+    return this.nextIdle();
+  }
+
+  /** Lets a moment pass without a new fault or request, and returns the next frame. */
+  async nextIdle(): Promise<LiveFrame> {
+    const { real } = this;
     real.run(FLIGHT_MS - 1);
     const { ids } = real.cluster;
     for (const id of ids) await this.#follower.read(id, real.inspect(id));
@@ -103,7 +109,7 @@ export class FaultyRun {
     const [anyone, victim] = [random.pick(running), real.leader ?? random.pick(running)];
     const fault = random.pick(["kill", "cut", "cut", "timeout", "transfer", "repair", "repair"]);
     if (fault === "repair" || running.length < 3) {
-      this.#cut([]);
+      this.cut([]);
       for (const id of cluster.ids) if (!cluster.isUp(id)) real.restart(id);
     } else if (fault === "transfer") {
       real.input(victim, (core) => core.transferLeadership(anyone));
@@ -113,13 +119,13 @@ export class FaultyRun {
       this.#write(victim);
       real.run(random.below(4 * FLIGHT_MS));
       if (fault === "kill") real.kill(victim);
-      else this.#cut([victim, anyone]);
+      else this.cut([victim, anyone]);
       // An early successor makes for two leaders, and for entries that change hands.
       if (random.chance(0.6)) real.input(random.pick(running), (core) => core.expireTimer());
     }
   }
 
-  #cut(minority: readonly NodeId[]): void {
+  cut(minority: readonly NodeId[]): void {
     this.#minority = minority;
     this.real.cluster.heal();
     this.real.cluster.isolate(...minority);

@@ -47,6 +47,45 @@ test("live view: under random faults, every frame agrees with the simulator's ac
   assert.ok(unseen.size < KNOWN_CLAIMS.length / 4, `never claimed: ${[...unseen].join("; ")}`);
 });
 
+test("live view: the idle sentence says whether heartbeats arrive, even if no fault is reported", async () => {
+  const said = new Set<string>();
+  for (const seed of [1, 2, 3]) {
+    const run = new FaultyRun(seed);
+    const { real } = run;
+    real.drops = ({ type }) => type === "AppendEntries" && real.random.chance(0.15);
+    for (let frame = 0; frame < 80; frame++) {
+      if (frame === 70) run.cut([real.leader === "n1" ? "n2" : "n1"]);
+      const { sentence } = await run.nextIdle();
+      for (const { claim, isTrue } of claimsIn(sentence, run)) {
+        assert.ok(isTrue, `seed ${seed}, frame ${frame}: ${sentence}`);
+        said.add(claim);
+      }
+    }
+  }
+  assert.deepEqual(
+    KNOWN_CLAIMS.filter((claim) => claim.includes("heartbeat") && !said.has(claim)),
+    [],
+  );
+});
+
+test("live view: a side that lacks a membership change is judged by the old configuration", async () => {
+  const run = new FaultyRun(1);
+  const { real } = run;
+  const leader = real.settle();
+  const others = real.running.filter((id) => id !== leader);
+  run.cut([leader, ...others.slice(0, 1)]);
+  real.input(leader, () =>
+    real.cluster.changeMembers(leader, { voters: [leader, ...others.slice(0, 3)].toSorted() }),
+  );
+  const { scene } = await run.nextIdle();
+  assert.notEqual(scene.jointConfig, null);
+  assert.deepEqual(
+    scene.partitionSides.filter(({ hasQuorum }) => hasQuorum).map(({ nodes }) => nodes),
+    [others.slice(1)],
+  );
+  assert.deepEqual(falseClaimsOf(scene, run), []);
+});
+
 type SceneCorruption = (scene: Scene) => Scene;
 
 function inNodes(change: (node: SceneNode) => Partial<SceneNode>): SceneCorruption {
@@ -73,6 +112,13 @@ const CORRUPTIONS: Readonly<Record<string, SceneCorruption>> = {
   tally: inWorkings(({ tally }) => ({
     tally: tally === null ? null : { ...tally, count: tally.needed },
   })),
+  membership: inNodes(({ membership }) => ({
+    membership: membership === "spare" ? "learner" : membership,
+  })),
+  quorum: (scene) => ({
+    ...scene,
+    partitionSides: scene.partitionSides.map(({ nodes }) => ({ nodes, hasQuorum: false })),
+  }),
   commit: restaged("stored", "committed"),
   outcome: restaged("duplicate", "applied"),
   arrival: (scene) => {
@@ -86,6 +132,7 @@ const CORRUPTIONS: Readonly<Record<string, SceneCorruption>> = {
 const FALSE_WORDINGS: Readonly<Record<string, readonly [RegExp, string]>> = {
   "early commit": [/(n\d) knows of .* to commit it…/u, "so $1 commits it, applies it"],
   "early win": [/(for (n\d))…/u, "$1; $2 has a majority and is the leader."],
+  "lost heartbeat": [/, but its (?:latest )?heartbeat.*/u, ": each heartbeat"],
   "extra copy": [/knows of 1 of the/u, "knows of 2 of the"],
   "retry called refused": [/but it is a retry/u, "but the store refuses"],
 };

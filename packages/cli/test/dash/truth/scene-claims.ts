@@ -1,12 +1,13 @@
 /* Compares a scene and its header with the simulator. Nothing here reads a trace. */
 import { isDeepStrictEqual } from "node:util";
-import type { NodeId, RaftMessage } from "@quorate/wire";
-import { isVoter } from "../../../../node/src/raft/index.ts";
+import type { Configuration, NodeId, RaftMessage } from "@quorate/wire";
+import { hasQuorum, isVoter } from "../../../../node/src/raft/index.ts";
 import type {
   Scene,
   SceneEntry,
   SceneMessage,
   SceneNode,
+  SceneSide,
   Tally,
 } from "../../../src/dash/diagram/scene.ts";
 import { type FaultyRun, FLIGHT_MS, type TrueEntry } from "./faulty-run.ts";
@@ -15,6 +16,8 @@ import { type FaultyRun, FLIGHT_MS, type TrueEntry } from "./faulty-run.ts";
 export function falseClaimsOf(scene: Scene, run: FaultyRun): string[] {
   return [
     ...scene.nodes.flatMap((node) => failed(nodeClaims(node, run), node.id)),
+    ...scene.nodes.flatMap((node) => failed({ membership: isPlaced(node, run) }, node.id)),
+    ...scene.partitionSides.flatMap((side) => failed(sideClaims(side, run), side.nodes.join())),
     ...scene.messages.flatMap((one) => failed(messageClaims(one, run), JSON.stringify(one))),
   ];
 }
@@ -23,6 +26,46 @@ function failed(claims: Readonly<Record<string, boolean>>, whose: string): strin
   return Object.keys(claims).flatMap((name) =>
     claims[name] === true ? [] : `${name} of ${whose}`,
   );
+}
+
+/** That of the latest leader among these running nodes, or else of the best log. */
+function configurationOf(ids: readonly NodeId[], run: FaultyRun): Configuration | undefined {
+  const views = ids.map((id) => run.now(id)).filter((one) => one.configuration.voters.length > 0);
+  const leaders = views.filter(({ role }) => role === "leader");
+  leaders.sort((a, b) => b.currentTerm - a.currentTerm);
+  views.sort((a, b) => b.lastLogTerm - a.lastLogTerm || b.lastLogIndex - a.lastLogIndex);
+  return (leaders[0] ?? views[0])?.configuration;
+}
+
+function runningBeside(id: NodeId, run: FaultyRun): NodeId[] {
+  return run.real.running.filter((one) => !run.isCut(id, one));
+}
+
+function sideClaims(side: SceneSide, run: FaultyRun): Record<string, boolean> {
+  const [first = ""] = side.nodes;
+  const running = runningBeside(first, run);
+  const own = configurationOf(running, run);
+  return {
+    side: run.real.cluster.ids.every((id) => side.nodes.includes(id) !== run.isCut(first, id)),
+    quorum: side.hasQuorum === (own !== undefined && hasQuorum(own, (id) => running.includes(id))),
+  };
+}
+
+/** Whether the node has that membership in the cluster, or on its own side of a partition. */
+function isPlaced({ id, membership }: SceneNode, run: FaultyRun): boolean {
+  const known = [run.real.running, runningBeside(id, run)].flatMap(
+    (ids) => configurationOf(ids, run) ?? [],
+  );
+  const isIn = (list: "voters" | "votersOutgoing" | "learners" | "retired"): boolean =>
+    known.some((one) => one[list].includes(id));
+  const lists = {
+    voter: "voters",
+    joining: "voters",
+    leaving: "votersOutgoing",
+    learner: "learners",
+    removed: "retired",
+  } as const;
+  return membership === "spare" ? !Object.values(lists).some(isIn) : isIn(lists[membership]);
 }
 
 function nodeClaims(node: SceneNode, run: FaultyRun): Record<string, boolean> {
@@ -190,7 +233,7 @@ function messageClaims(
 export function headerAgrees(header: string, { nodes }: Scene): boolean {
   const leaders = nodes.filter(({ role }) => /leader/iu.test(role)).map(({ id }) => id);
   const named = Array.from(header.matchAll(/leader (n\d)/gu), ([, id = ""]) => id).toSorted();
-  const members = nodes.filter(({ note }) => note !== "removed");
+  const members = nodes.filter(({ membership }) => !["spare", "removed"].includes(membership));
   const up = members.filter(({ role }) => role !== "down").length;
   return (
     isDeepStrictEqual(named, leaders) &&

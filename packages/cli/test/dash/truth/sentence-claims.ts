@@ -1,6 +1,6 @@
 /* Reads a sentence as a person would, and compares each of its claims with the simulator. */
 import type { NodeId, RaftMessage } from "@quorate/wire";
-import { hasQuorum, type RaftView } from "../../../../node/src/raft/index.ts";
+import { hasQuorum, isVoter, type RaftView } from "../../../../node/src/raft/index.ts";
 import { type FaultyRun, FLIGHT_MS, type TrueEntry } from "./faulty-run.ts";
 import { outcomeOf, supportersOf } from "./scene-claims.ts";
 
@@ -44,6 +44,14 @@ const CHECKS: Readonly<Record<string, Check>> = {
       run.now(id).configuration,
       (one) => run.real.cluster.isUp(one) && !run.isCut(id, one),
     ),
+  "NODE is the leader: each heartbeat": (run, id) =>
+    run.real.running
+      .filter((one) => one !== id && isVoter(run.now(id).configuration, one))
+      .every((one) => !run.isCut(id, one) && !isUnheard(run, id, one)),
+  "NODE is the leader, but its heartbeats cannot reach NODES": (run, id, peer) =>
+    run.real.cluster.isUp(peer) && run.isCut(id, peer),
+  "NODE is the leader, but its latest heartbeat has not reached NODES": (run, id, peer) =>
+    run.real.cluster.isUp(peer) && isUnheard(run, id, peer),
 
   "NODE appends ENTRY": (run, id, name) =>
     heldBy(run, id, name).some(({ term }) => leads(run, id) && term === run.now(id).currentTerm),
@@ -218,6 +226,18 @@ function received(run: FaultyRun, from: NodeId, to: NodeId, fits: MessagePredica
   return run.real.deliveries.some(
     (one) => isRecent(run, one.atMs) && one.from === from && one.to === to && fits(one.message),
   );
+}
+
+/** Whether a leader has sent a request that should have arrived by now, and none has since. */
+function isUnheard({ real }: FaultyRun, from: NodeId, to: NodeId): boolean {
+  const isRequest = (one: (typeof real.sent)[number]): boolean =>
+    one.from === from &&
+    one.to === to &&
+    ["AppendEntries", "InstallSnapshot"].includes(one.message.type);
+  const due = real.sent.findLast(
+    (one) => isRequest(one) && real.nowMs - one.atMs >= 1.5 * FLIGHT_MS,
+  );
+  return due !== undefined && due.atMs > (real.deliveries.findLast(isRequest)?.atMs ?? 0);
 }
 
 function wasInState(run: FaultyRun, id: NodeId, fits: (view: RaftView) => boolean): boolean {

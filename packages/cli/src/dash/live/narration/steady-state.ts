@@ -3,7 +3,8 @@ import type { Configuration } from "@quorate/wire";
 import { formatList } from "../../../output/format-list.ts";
 import type { Scene } from "../../diagram/scene.ts";
 import type { LiveEvent } from "../activity.ts";
-import { countVoters, mayReach, type LiveContext } from "../live-context.ts";
+import { countVoters, mayReach, nodeIdsOf, type LiveContext } from "../live-context.ts";
+import { missesHeartbeat } from "../messages.ts";
 import { uncommittedChangeText } from "./membership.ts";
 import { confirmationText } from "./reads.ts";
 import { orphanedWriteText, pendingWriteText } from "./writes.ts";
@@ -75,10 +76,31 @@ function describeLeader(leader: LiveEvent, context: LiveContext): string {
   if (otherVoters.length === 0) {
     return `${nodeId} is the only voter, so it is a majority by itself.`;
   }
-  const cutOffVoters = otherVoters.filter((id) =>
-    context.links.some(({ from, to, state }) => from === nodeId && to === id && state === "cut"),
+  return describeHeartbeats(nodeId, otherVoters, context);
+}
+
+function describeHeartbeats(
+  leader: string,
+  voters: readonly string[],
+  context: LiveContext,
+): string {
+  const { nodes, links, runningNodes } = context;
+  const cutOff = voters.filter(
+    (id) =>
+      nodes.some((node) => node.id === id && node.unavailableReason === null) &&
+      links.some(({ from, to, state }) => from === leader && to === id && state === "cut"),
   );
-  return cutOffVoters.length === 0
-    ? `${nodeId} is the leader: each heartbeat that a follower receives resets its election timer, which keeps it from starting an election.`
-    : `${nodeId} is the leader, but its heartbeats cannot reach ${formatList(cutOffVoters)}, where the election timers run down.`;
+  if (cutOff.length > 0) {
+    return `${leader} is the leader, but its heartbeats cannot reach ${withTimers(cutOff)}.`;
+  }
+  const unreached = nodeIdsOf(runningNodes).filter(
+    (id) => voters.includes(id) && missesHeartbeat(id, leader, context),
+  );
+  return unreached.length === 0
+    ? `${leader} is the leader: each heartbeat that a follower receives resets its election timer, which keeps it from starting an election.`
+    : `${leader} is the leader, but its latest heartbeat has not reached ${withTimers(unreached)}.`;
+}
+
+function withTimers(ids: readonly string[]): string {
+  return `${formatList(ids)}, whose election ${ids.length === 1 ? "timer runs" : "timers run"} down`;
 }

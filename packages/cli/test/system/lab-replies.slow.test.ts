@@ -1,0 +1,46 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import type { Scene } from "../../src/dash/diagram/scene.ts";
+import { Daemons } from "../../src/lab/daemons.ts";
+import { FilmEditor } from "../../src/lab/film/film-editor.ts";
+import { RecordingStoryRunner } from "../../src/lab/film/recording-story-runner.ts";
+import { STORIES } from "../../src/lab/stories/index.ts";
+
+async function scenesOf(name: string, signal: AbortSignal): Promise<Scene[]> {
+  const story = STORIES.find((one) => one.name === name) ?? assert.fail(name);
+  await using daemons = await Daemons.reserve();
+  const film = new FilmEditor(name, story.question);
+  await new RecordingStoryRunner(daemons, film, signal).run(story);
+  return film.steps.map(({ frameAt }) => frameAt(1).scene);
+}
+
+function arrowsTo(receiver: string | null, scenes: readonly Scene[]): string[] {
+  const arrows = scenes.flatMap(({ messages }) => messages).filter(({ to }) => to === receiver);
+  return [...new Set(arrows.map(({ from, verdict, label }) => `${from} ${verdict} (${label})`))];
+}
+
+test("lab: the crashed leader's reply is drawn as lost, and the reply to the retry is not", async (t) => {
+  assert.deepEqual(arrowsTo(null, await scenesOf("leader-crash-6", t.signal)), [
+    "n1 lost (reply)",
+    "n2 granted (reply ready)",
+  ]);
+});
+
+test("lab: a client's refusal, stale read and redirect are drawn", async (t) => {
+  assert.deepEqual(arrowsTo(null, await scenesOf("minority", t.signal)), [
+    "n1 refused (refused: no leader)",
+    "n1 granted (x is 1)",
+    "n2 granted (redirect: ask n1)",
+    "n1 granted (reply ready)",
+  ]);
+});
+
+test("lab: a removed node is refused its pre-votes, and is never drawn as a learner", async (t) => {
+  const scenes = await scenesOf("removed-server", t.signal);
+  assert.ok(arrowsTo("n4", scenes).includes("n2 refused (pre-vote refused)"));
+  assert.deepEqual(
+    [...new Set(scenes.map(({ nodes }) => nodes[3]?.membership))],
+    ["voter", "leaving", "removed"],
+  );
+});
