@@ -30,7 +30,7 @@ test("lab: the crashed leader's reply is drawn as lost, and the reply to the ret
 test("lab: a client's refusal, stale read and redirect are drawn", async (t) => {
   assert.deepEqual(arrowsTo(null, await scenesOf("minority", t.signal)), [
     "n1 refused (refused: no leader)",
-    "n1 granted (x is 1)",
+    "n1 granted (x=1, may be old)",
     "n2 granted (redirect: ask n1)",
     "n1 granted (reply ready)",
   ]);

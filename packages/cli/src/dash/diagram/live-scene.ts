@@ -43,10 +43,9 @@ function membersKnownTo(
   const [best] = rows
     .flatMap((row) => (ids.includes(row.id) ? (currentStatus(row) ?? []) : []))
     .filter(({ members }) => members.length > 0)
-    .toSorted(
-      (a, b) =>
-        termLed(b) - termLed(a) || b.lastLogTerm - a.lastLogTerm || b.lastLogIndex - a.lastLogIndex,
-    );
+    .toSorted((a, b) => b.lastLogIndex - a.lastLogIndex)
+    .toSorted((a, b) => b.lastLogTerm - a.lastLogTerm)
+    .toSorted((a, b) => termLed(b) - termLed(a));
   return (best ?? report).members;
 }
 

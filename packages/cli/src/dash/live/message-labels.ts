@@ -32,7 +32,7 @@ export function messageLabels(event: TraceEvent<MessageFact>, context: LiveConte
     case "PreVoteReply":
       return message.voteGranted
         ? prominentLabels("pre-vote granted", "pre-vote")
-        : prominentLabels("pre-vote refused", "no pre-vote");
+        : prominentLabels("pre-vote refused", "refused");
     case "InstallSnapshot":
       return snapshotChunkLabels(message);
     case "InstallSnapshotReply":

@@ -158,16 +158,19 @@ function unconfirmedArrow(
 }
 
 /**
- * Whether a recent heartbeat or other request from `leader` is overdue at `follower`, and none has
+ * Whether a heartbeat or other request from `leader` is overdue at `follower`, and none has
  * arrived since it was sent. This goes by the traces, so it holds whatever the cause is.
  */
 export function missesHeartbeat(follower: NodeId, leader: NodeId, context: LiveContext): boolean {
   const { events, nowMs, messageDelayMs, traceReadUntilMs } = context;
   const knownUntilMs = Math.min(nowMs, traceReadUntilMs?.get(follower) ?? nowMs);
+  // A recorded story omits idle heartbeats, so an old loss in it says nothing about the present.
   const isOverdue = ({ atMs, arrivesAtMs }: LiveEvent): boolean =>
-    arrivesAtMs === null || atMs + DURATION_FACTORS.overdue * messageDelayMs <= knownUntilMs;
+    arrivesAtMs === null
+      ? isRecent(atMs, context)
+      : atMs + DURATION_FACTORS.overdue * messageDelayMs <= knownUntilMs;
   const latest = events.findLast((event) => {
-    if (!isRecent(event.atMs, context) || !isMessageEvent(event)) return false;
+    if (!isMessageEvent(event)) return false;
     const { from, to } = messageEndpoints(event);
     const { kind, message } = event.fact;
     const resetsTimer = message.type === "AppendEntries" || message.type === "InstallSnapshot";

@@ -139,7 +139,7 @@ function noteOf(
   if (role === "deposedLeader") return "outdated";
   if (isMember(membership)) return note;
   // A follower's membership is already shown, in place of its role.
-  return role === "follower" ? (note ?? "not a member") : membership;
+  return membership === "removed" && role !== "follower" ? membership : (note ?? "not a member");
 }
 
 function nodeInternals(

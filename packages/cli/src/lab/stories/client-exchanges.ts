@@ -20,7 +20,7 @@ export async function askWithoutLeader(
       label: "refused: no leader",
       shortLabel: "refused",
       verdict: "refused",
-      sentence: `${id} refuses "${label}": it does not lead, and knows no leader to redirect the client to.`,
+      sentence: `${id} refuses "${label}": it is not the leader, and knows of no leader.`,
     });
   }
   return await outcomeOf(request);
@@ -30,7 +30,8 @@ export async function askForStaleX(lab: StoryRunner, id: NodeId): Promise<string
   await lab.showRequest(id, "stale read x");
   const value = await readX(lab, id, "stale");
   lab.showReply(id, {
-    label: `x is ${value}`,
+    label: `x=${value}, may be old`,
+    shortLabel: `x=${value}`,
     verdict: "granted",
     sentence: `${id} answers from its own copy, without asking any other node. The value may be out of date.`,
   });
@@ -46,6 +47,6 @@ export async function askForLeader(lab: StoryRunner, id: NodeId): Promise<void> 
     label: `redirect: ask ${leaderId}`,
     shortLabel: `ask ${leaderId}`,
     verdict: "granted",
-    sentence: `${id} is a follower, and redirects the client to ${leaderId}, whose heartbeats it receives.`,
+    sentence: `${id} is a follower, and redirects the client to ${leaderId}, its leader.`,
   });
 }

@@ -237,7 +237,7 @@ export const minority: Story = {
     await lab.showLogs();
     lab.say("A client asks n1 to write x=2, and then to read x.");
     await lab.caption(
-      "A client asks n1 to write x=2, and then to read x. n1 refuses both: for all it knows, the other two are running, and have changed x without it.",
+      "A client asks n1 to write x=2, and then to read x. n1 refuses both: it cannot tell whether the other two have crashed, or are changing x without it.",
     );
     const client = lab.client("n1");
     lab.check(

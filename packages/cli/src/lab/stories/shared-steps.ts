@@ -18,7 +18,7 @@ export const LONG_TIMEOUT = { timeoutMs: 86_400_000 } as const;
 
 /** For a story in which n1 loses its majority, and does not stay leader as it does in the others. */
 export const WHY_LEADER_GIVES_UP =
-  "In the paper, n1 would go on leading. This story uses a rule of production clusters: a leader that hears from no majority steps down, so that clients do not wait in vain.";
+  "In the paper, n1 would go on leading. This story uses a rule of production clusters: a leader that hears from no majority steps down, so that clients can look elsewhere.";
 
 export const UP_TO_DATE_DEFINITION =
   "One log is more up to date than another if its last entry has a higher term, or the same term and a higher index.";

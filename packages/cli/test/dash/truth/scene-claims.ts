@@ -33,7 +33,8 @@ function configurationOf(ids: readonly NodeId[], run: FaultyRun): Configuration 
   const views = ids.map((id) => run.now(id)).filter((one) => one.configuration.voters.length > 0);
   const leaders = views.filter(({ role }) => role === "leader");
   leaders.sort((a, b) => b.currentTerm - a.currentTerm);
-  views.sort((a, b) => b.lastLogTerm - a.lastLogTerm || b.lastLogIndex - a.lastLogIndex);
+  views.sort((a, b) => b.lastLogIndex - a.lastLogIndex);
+  views.sort((a, b) => b.lastLogTerm - a.lastLogTerm);
   return (leaders[0] ?? views[0])?.configuration;
 }
 
