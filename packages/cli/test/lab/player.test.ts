@@ -8,6 +8,7 @@ import { wrapWords } from "../../src/dash/text/sentences.ts";
 import { FilmEditor } from "../../src/lab/film/film-editor.ts";
 import { addSimulation } from "../../src/lab/film/simulated-film.ts";
 import { COURSE, STORIES } from "../../src/lab/stories/index.ts";
+import { assertWellEdited } from "./well-edited.ts";
 
 const DAY_MS = 86_400_000;
 const PLAYING = { waitsForEnter: false, finishesAutomatically: false };
@@ -191,3 +192,71 @@ test("Raft demo menu: selecting any scenario shows that scenario's introductory 
   }
   assert.deepEqual(chosen, new Set(STORIES));
 });
+
+function screensOf(film: FilmEditor, columns: number, rows: number): string[] {
+  const player = new StoryPlayer(film, PLAYING);
+  return film.steps.map(() => {
+    const lines = player.lines({ columns, rows }, { colours: "none", ascii: false });
+    assert.ok(lines.every((line) => paintedWidthOf(line) <= columns));
+    player.press("", { rightArrow: true });
+    return lines.join("\n");
+  });
+}
+
+test("Raft demo player: the course waits on each new caption, before its steps play", () => {
+  const player = new StoryPlayer(figure8, { ...PLAYING, waitsAtCaptions: true });
+  const second = figure8.steps.findIndex(({ sentence }) => sentence === "Second part.");
+  for (const step of [1, second + 1, figure8.steps.length]) {
+    fastForward(player);
+    assert.equal(stepOf(player), step);
+    player.press("", { return: true });
+  }
+});
+
+test("Raft demo: every step says something new", async () => {
+  for (const film of [figure8, await simulated("naive-change"), await simulated("slow-link")]) {
+    assertWellEdited(film);
+  }
+});
+
+test("Raft demo: at 80x24, the logs replace the ring while a caption speaks of them", async () => {
+  const film = new FilmEditor("naive-change", "A question");
+  const captions = ["The network splits.", "The entries differ."] as const;
+  await addSimulation(film, { name: film.name, rule: "without-rule", captions });
+  for (const screen of screensOf(film, 80, 24)) {
+    assert.equal(/index +1/u.test(screen), screen.includes(captions[1]), screen);
+  }
+});
+
+test("Raft demo: a large terminal shows Figure 2's arguments, state, rule and reply", () => {
+  for (const screens of [screensOf(figure8, 120, 37), screensOf(figure8, 80, 42)]) {
+    for (const expected of [
+      /candidateId=n1 lastLogIndex=2 lastLogTerm=2.*currentTerm=3.*2\. Grant.*voteGranted=true/su,
+      /prevLogIndex=2 prevLogTerm=3.*2\. Refuse, because entry 2 has term 2.*success=false/su,
+      /nextIndex=\d.*lower nextIndex\[n\d\] to 2/su,
+      /leaderCommit=\d.*3\. Entry 2 conflicts.*success=true \(sent once/su,
+      /does NOT check/u,
+    ]) {
+      assert.ok(
+        screens.some((screen) => expected.test(screen)),
+        String(expected),
+      );
+    }
+  }
+  assert.doesNotMatch(screensOf(figure8, 80, 24).join(), /Figure 2/u);
+});
+
+for (const [name, failing] of [
+  ["naive-change", ["Election Safety", "Leader Completeness", "State Machine Safety"]],
+  ["figure-8", ["Leader Completeness", "State Machine Safety"]],
+] as const) {
+  test(`Raft demo: ${name} shows the properties that fail without its rule, at the conflicting entries`, async () => {
+    const film = await simulated(name);
+    await addSimulation(film, { name, rule: "with-rule", captions: ["Again.", "Safely."] });
+    assert.deepEqual(film.showProperties(), []);
+    const [without = "", withRule = ""] = screensOf(film, 80, 24).slice(-2);
+    assert.deepEqual(without.match(/(?<=│ ✗ )\w+(?: \w+)+/gu), failing);
+    assert.match(without, /n\d .*2!/u);
+    assert.equal(withRule.match(/│ ✓ /gu)?.length, 5);
+  });
+}

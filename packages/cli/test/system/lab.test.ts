@@ -10,6 +10,7 @@ import { Daemons } from "../../src/lab/daemons.ts";
 import { FilmEditor } from "../../src/lab/film/film-editor.ts";
 import { RecordingStoryRunner } from "../../src/lab/film/recording-story-runner.ts";
 import { STORIES } from "../../src/lab/stories/index.ts";
+import { assertWellEdited } from "../lab/well-edited.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 
 test("Raft demo: each scenario ends as the Raft paper predicts, and prints the logs and the rule being demonstrated", async (t) => {
@@ -34,7 +35,7 @@ test("Raft demo: each scenario ends as the Raft paper predicts, and prints the l
 });
 
 for (const story of STORIES.filter(({ name }) => scaled(0, 1) === 1 || name === "leader-crash-2")) {
-  test(`Raft demo: the animation of ${story.name} includes PreVote messages only if the scenario is about pre-voting`, async (t) => {
+  test(`Raft demo: the animation of ${story.name} says something in each step, ends with the five properties, and includes PreVote messages only if the scenario is about pre-voting`, async (t) => {
     await using daemons = await Daemons.reserve();
     const film = new FilmEditor(story.name, story.question);
     await new RecordingStoryRunner(daemons, film, t.signal).run(story);
@@ -42,6 +43,8 @@ for (const story of STORIES.filter(({ name }) => scaled(0, 1) === 1 || name === 
       frameAt(1).scene.messages.map(({ label }) => label),
     );
     assert.notDeepEqual(labels, []);
+    assertWellEdited(film);
+    assert.equal(film.steps.at(-1)?.violations?.size, 0);
     assert.equal(labels.includes("PreVote"), daemons.setup.preVotes === "shown");
     assert.equal(await Promise.race([daemons.killedFromOutside, Promise.resolve(null)]), null);
     const [victim = ""] = daemons.runningIds;

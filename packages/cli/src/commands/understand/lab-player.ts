@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { runDash, runScreen, plainOutputReason } from "../../dash/index.ts";
 import type { Caption } from "../../dash/story/caption.ts";
 import { CourseMenu } from "../../dash/story/course-menu.ts";
-import { STORY_MIN_SCREEN_SIZE, StoryPlayer } from "../../dash/story/story-player.ts";
+import { type Pace, STORY_MIN_SCREEN_SIZE, StoryPlayer } from "../../dash/story/story-player.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { Daemons } from "../../lab/daemons.ts";
 import { FilmEditor } from "../../lab/film/film-editor.ts";
@@ -46,7 +46,7 @@ export async function playStory(
   story: Story,
   waitsForEnter: boolean,
 ): Promise<number> {
-  const outcome = await play(context, story, waitsForEnter);
+  const outcome = await play(context, story, { waitsForEnter });
   if (outcome instanceof CommandError) throw outcome;
   if (typeof outcome === "number" && outcome !== 0) return outcome;
   const { printer } = context;
@@ -75,20 +75,16 @@ export async function offerCourse(context: CommandContext): Promise<number> {
     const menu = new CourseMenu(COURSE, selected);
     const story = await runScreen(menu, menu.ended, dashDefaults(context));
     if (typeof story === "number") return story;
-    const outcome = await play(context, story, false);
+    const outcome = await play(context, story, { waitsForEnter: false, waitsAtCaptions: true });
     if (typeof outcome === "number") return outcome;
     selected = stories.indexOf(story) + (outcome === "finished" ? 1 : 0);
   }
 }
 
-async function play(
-  context: CommandContext,
-  story: Story,
-  waitsForEnter: boolean,
-): Promise<PlaybackResult> {
+async function play(context: CommandContext, story: Story, pace: Pace): Promise<PlaybackResult> {
   context.interrupts.removeHandlers();
-  let outcome = await playOnce(context, story, waitsForEnter);
-  while (outcome === "tour") outcome = await playOnce(context, slowTour, waitsForEnter);
+  let outcome = await playOnce(context, story, pace);
+  while (outcome === "tour") outcome = await playOnce(context, slowTour, pace);
   return outcome;
 }
 
@@ -100,7 +96,7 @@ async function play(
 async function playOnce(
   context: CommandContext,
   story: Story,
-  waitsForEnter: boolean,
+  pace: Pace,
 ): Promise<PlaybackResult | "tour"> {
   const options = dashDefaults(context);
   await using daemons = await Daemons.reserve();
@@ -108,7 +104,7 @@ async function playOnce(
   const recording = new FilmEditor(story.name, story.question);
   const runner = new RecordingStoryRunner(daemons, recording, quit.signal);
   const player = new StoryPlayer(recording, {
-    waitsForEnter,
+    ...pace,
     finishesAutomatically: story === slowTour,
   });
   const runFailure = runner.run(story).then(

@@ -3,6 +3,7 @@ import type { Activity } from "./activity.ts";
 import { entriesBetween, userVisibleEntries } from "./entries.ts";
 import { animatedScene } from "./moving-scene.ts";
 import { chooseSentence } from "./narration/sentence.ts";
+import { describeSteadyState } from "./narration/steady-state.ts";
 import type { ObservedFacts } from "./observed-facts.ts";
 import { type LiveContext, createLiveContext } from "./live-context.ts";
 
@@ -12,6 +13,8 @@ export interface LiveFrame {
   readonly scene: Scene;
   /** The caption, which tells the user what is happening and why. */
   readonly sentence: string;
+  /** Whether `sentence` describes only the cluster's state, and no recent event. */
+  readonly isIdle?: boolean;
   /** Tells the user why a running node's messages cannot be shown. Null if none are missing. */
   readonly missingMessagesNotice: string | null;
   /** Whether the logs should be drawn, because an entry or a snapshot is being replicated. */
@@ -22,9 +25,11 @@ export interface LiveFrame {
 export function buildLiveFrame(activity: Activity, observed: ObservedFacts): LiveFrame {
   const context = createLiveContext(activity, observed);
   const scene = animatedScene(context);
+  const news = chooseSentence(context);
   return {
     scene,
-    sentence: chooseSentence(context, scene),
+    sentence: news ?? describeSteadyState(context, scene),
+    isIdle: news === null,
     missingMessagesNotice: activity.missingMessagesNotice,
     needsLogs: needsLogs(context),
   };

@@ -46,9 +46,10 @@ interface LeaderLog {
 /**
  * Whether a node's entry conflicts with the leader's log (Raft §5.3). It does if the entry is from
  * before the leader's term, and the leader has a different entry, or no entry, at that index.
+ * Without one of Raft's safety rules, both may also have committed different entries there.
  */
 export function isConflict({ leader, commitIndex }: GridLog, { index, term }: SceneEntry): boolean {
-  if (leader === null || term >= leader.term) return false;
+  if (leader === null || (term >= leader.term && index > commitIndex)) return false;
   // The leader may be stale, so a committed entry counts as a conflict only if the leader has also
   // committed that index.
   if (index <= commitIndex && index > (leader.commitIndex ?? 0)) return false;

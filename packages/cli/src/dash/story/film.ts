@@ -1,5 +1,7 @@
+import type { Violations } from "@quorate/node/playback";
 import type { LiveFrame } from "../live/live-frame.ts";
 import type { Caption } from "./caption.ts";
+import type { Exchange } from "./exchange-panel.ts";
 
 /**
  * The recording of a story (a scripted Raft lesson), for playback. Steps are appended while the
@@ -21,6 +23,9 @@ export interface FilmStep {
   readonly sentence: string;
   /** Whether the step comes from a simulation instead of real nodes. */
   readonly isSimulated: boolean;
+  readonly exchange: Exchange | null;
+  /** Set in a step that lists Raft's five properties. Empty if they all hold. */
+  readonly violations: Violations | null;
   /** Returns the frame to draw when the step's animation has reached `progress`, from 0 to 1. */
   readonly frameAt: (progress: number) => LiveFrame;
 }

@@ -9,20 +9,25 @@ import {
   stepBy,
 } from "../controls/playback.ts";
 import type { ScreenSize } from "../screens/model.ts";
-import { sceneLines } from "../screens/scene-page.ts";
 import type { Paint } from "../text/paint.ts";
 import { wrapWords } from "../text/sentences.ts";
 import { sceneHeader } from "../widgets/scene-header.ts";
 import { captionLines } from "./caption.ts";
 import type { Film } from "./film.ts";
 import { Page } from "./page.ts";
+import { stepLines } from "./step-lines.ts";
 
 /** On a smaller terminal, the nodes and a caption do not fit. */
 export const STORY_MIN_SCREEN_SIZE: ScreenSize = { columns: 60, rows: 20 };
 
-interface PlayerOptions {
+export interface Pace {
   /** Pauses before each new caption. */
   readonly waitsForEnter: boolean;
+  /** Pauses on each new caption, so that it can be read before its steps play. */
+  readonly waitsAtCaptions?: boolean;
+}
+
+interface PlayerOptions extends Pace {
   /** Finishes after the last step, instead of waiting for Enter. */
   readonly finishesAutomatically: boolean;
 }
@@ -45,7 +50,7 @@ export class StoryPlayer extends Page<"finished" | "left"> {
   }
 
   animate(elapsedMs: number): void {
-    const before = this.#playback;
+    const before = this.#stoppingAtCaption(this.#playback);
     const { episode: film, playState, step } = before;
     if (playState === "paused" || film.steps.length === 0) return;
     const { waitsForEnter, finishesAutomatically } = this.#options;
@@ -94,7 +99,7 @@ export class StoryPlayer extends Page<"finished" | "left"> {
     ];
     return [
       ...headerLines,
-      ...sceneLines(frame, { columns, rows: rows - headerLines.length }, paint),
+      ...stepLines(step, frame, { columns, rows: rows - headerLines.length }, paint),
     ];
   }
 
@@ -111,6 +116,15 @@ export class StoryPlayer extends Page<"finished" | "left"> {
       "0 restart",
       "q leave",
     ];
+  }
+
+  #stoppingAtCaption(playback: Playback<Film>): Playback<Film> {
+    const { episode: film, step, stepProgress, playState } = playback;
+    const startsCaption =
+      stepProgress === 0 && film.steps[step]?.caption !== film.steps[step - 1]?.caption;
+    return this.#options.waitsAtCaptions === true && startsCaption && playState === "playing"
+      ? { ...playback, playState: "stepping" }
+      : playback;
   }
 
   #positionLabel(): string {

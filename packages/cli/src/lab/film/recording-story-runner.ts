@@ -60,7 +60,7 @@ export class RecordingStoryRunner extends StoryRunner {
   }
 
   override resetAfterRecovery(): void {
-    this.#animation.startRecording(this.#animation.recording.options);
+    this.#animation.startRecording({ ...this.#animation.recording.options, isRecovered: true });
   }
 
   override async showRequest(id: NodeId, label: string): Promise<void> {
@@ -157,10 +157,13 @@ export class RecordingStoryRunner extends StoryRunner {
 
   protected override async conclude(story: Story): Promise<void> {
     await this.caption(story.rule, { title: "The rule" });
+    const violations = this.#animation.showProperties();
+    this.check(`the five properties hold (${violations.join("; ")})`, violations.length === 0);
     if (!this.isSlow) {
-      this.#animation.showCaption(formatFurtherReading(story), {
-        title: "The outcome matches the paper",
-      });
+      this.#animation.showClosingCaption(
+        "The outcome matches the paper",
+        formatFurtherReading(story),
+      );
     }
   }
 

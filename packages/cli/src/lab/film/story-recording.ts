@@ -13,6 +13,7 @@ import {
   selectNotable,
   dropOverlapping,
 } from "./notable-events.ts";
+import { describeWave } from "./wave-sentence.ts";
 import { isTimeout, toWaves } from "./waves.ts";
 
 /**
@@ -61,6 +62,8 @@ export interface RecordingOptions {
   /** Whether the cluster runs in slow mode, where timeouts are long enough for a person to watch. */
   readonly isSlow?: boolean;
   readonly showsPreVotes?: boolean;
+  /** Whether this run follows a recovery from a lost quorum. */
+  readonly isRecovered?: boolean;
 }
 
 export interface ClipOptions {
@@ -119,7 +122,7 @@ export class StoryRecording {
 
   /**
    * Turns the trace events read since the last call into animation steps. Returns one clip for each
-   * wave of messages that causes a visible change.
+   * wave of messages that causes a visible change, and of which there is something new to say.
    */
   takeClips(options: ClipOptions): Clip[] {
     const { showsHeartbeats = false } = options;
@@ -131,6 +134,7 @@ export class StoryRecording {
       ),
     );
     const clips: Clip[] = [];
+    const toldSentences = new Set<string>();
     let previousFrame = this.stillClip().frameAt(1);
     for (const [at, wave] of waves.entries()) {
       const timeout = wave.find(({ event }) => isTimeout(event));
@@ -147,7 +151,7 @@ export class StoryRecording {
         causesRejectionOrNewTerm ||
         hasVisibleChange(frame.scene, previousFrame.scene)
       ) {
-        clips.push(clip);
+        clips.push(...withNewSentence(clip, frame, toldSentences));
       }
       previousFrame = frame;
     }
@@ -272,6 +276,7 @@ export class StoryRecording {
       if (event.fact.kind === "start" && this.#downNodeIds.delete(event.nodeId)) {
         sentenceOverride = {
           sentence: `${event.nodeId} restarts as a follower, with the log and the term that are on its disk.`,
+          isIdle: false,
         };
       }
     }
@@ -332,6 +337,20 @@ export class StoryRecording {
       });
     };
   }
+}
+
+/**
+ * Gives a clip a sentence that is not in `told`, and adds it there. Returns no clip if there is no
+ * such sentence. The next step then shows the clip's effects.
+ */
+function withNewSentence(clip: Clip, lastFrame: LiveFrame, told: Set<string>): Clip[] {
+  const isNews = lastFrame.isIdle !== true && !told.has(lastFrame.sentence);
+  const sentence = isNews
+    ? lastFrame.sentence
+    : describeWave(clip.events, lastFrame.scene.messages);
+  if (sentence === null || told.has(sentence)) return [];
+  told.add(sentence);
+  return [{ ...clip, frameAt: (fraction) => ({ ...clip.frameAt(fraction), sentence }) }];
 }
 
 function withoutMessages(frame: LiveFrame, sentence: string): LiveFrame {

@@ -7,3 +7,4 @@ export { addWaiting, allVoters, hasQuorum, isVoter, majorityOf } from "../../raf
 export type { SavedCheckpoint } from "../../trace/checkpoint.ts";
 export { CoreReplay } from "./core-replay.ts";
 export type { SimulatedCue } from "./simulated-cue.ts";
+export { FiveProperties, type Violations } from "./five-properties.ts";

@@ -8,8 +8,8 @@ import { requireInvariant } from "./invariant-violation.ts";
  */
 export function checkLeaderAppendOnly(
   node: NodeId,
-  before: RaftView,
-  after: RaftView,
+  before: Pick<RaftView, "role" | "currentTerm">,
+  after: Pick<RaftView, "role" | "currentTerm">,
   truncatedFrom: LogIndex,
 ): void {
   const wasLeaderThroughout =
