@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import { QuorateClient, RequestError, type RequestOptions } from "@quorate/client/lib";
 import { steppedPlatform } from "../../testkit/src/manual-time.ts";
-import { cluster } from "./scripted-node.ts";
+import { cluster, refusal } from "./scripted-node.ts";
 
 const CALLS: Record<string, (client: QuorateClient, options: RequestOptions) => Promise<unknown>> =
   {
@@ -55,4 +55,76 @@ test("session: when the cluster runs with --slow, the client waits for the reply
   );
   await assert.rejects(client.put("k", "v", { timeoutMs: 4000 }), RequestError);
   assert.equal(node.count("OpenSession"), 1);
+});
+
+for (const [title, isSlow, isInteractive, puts] of [
+  [
+    "an interactive client of a slow cluster sends its write once, without a session",
+    true,
+    true,
+    1,
+  ],
+  ["another client of a slow cluster sends no write", true, false, 0],
+  ["an interactive client of an ordinary cluster sends no write", false, true, 0],
+] as const) {
+  test(`if the leader commits no session, ${title}`, async (t) => {
+    const group = await cluster(t, 1);
+    const node = group.node(0);
+    node.hello = isSlow ? { isSlow } : {};
+    node.react = (request) => (request.type === "Status" ? group.answer(node, request) : "silence");
+    const platform = { ...steppedPlatform(100), isInteractive };
+    await using client = new QuorateClient({ endpoints: group.endpoints }, platform);
+    await assert.rejects(client.put("k", "v"), { outcome: puts > 0 ? "unknown" : "notApplied" });
+    assert.equal(node.count("Put"), puts);
+  });
+}
+
+for (const sessions of [true, false]) {
+  test(`an interactive client of a slow cluster ${sessions ? "retries an overwritten write in its session" : "reports an overwritten write that has no session"}`, async (t) => {
+    const group = await cluster(t, 1);
+    const node = group.node(0);
+    node.hello = { isSlow: true };
+    node.react = (request) =>
+      request.type === "Put" && node.count("Put") === 1
+        ? refusal(request.requestId, "proposalDropped")
+        : group.answer(node, request);
+    const platform = { ...steppedPlatform(10), isInteractive: true };
+    await using client = new QuorateClient({ endpoints: group.endpoints, sessions }, platform);
+    const put = client.put("k", "v");
+    await (sessions
+      ? put
+      : assert.rejects(put, { code: "proposalDropped", outcome: "notApplied" }));
+    assert.equal(node.count("Put"), sessions ? 2 : 1);
+  });
+}
+
+test("a write to a slow cluster with two leaders goes to the later one", async (t) => {
+  const group = await cluster(t);
+  for (const node of group.nodes) node.hello = { isSlow: true };
+  const old = group.node(0);
+  const status = group.statusOf(old);
+  old.react = ({ type, requestId }) =>
+    type === "Status" ? { type: "StatusReply", requestId, status } : "silence";
+  Object.assign(group, { leader: group.node(1), term: 4 });
+  await using client = new QuorateClient(
+    { endpoints: [old.address], sessions: false },
+    steppedPlatform(),
+  );
+  assert.equal((await client.put("k", "v", { timeoutMs: 1000 })).term, 4);
+});
+
+test("a read is not resent to a slow cluster's node that is silent for two seconds", async (t) => {
+  const group = await cluster(t, 1);
+  const node = group.node(0);
+  node.hello = { isSlow: true };
+  const platform = steppedPlatform(10);
+  node.react = (request, connection) => {
+    const reply = group.answer(node, request);
+    if (node.count("Get") === 0 || typeof reply === "string") return reply;
+    platform.stack.after(2000, () => connection.send(reply));
+    return "silence";
+  };
+  await using client = new QuorateClient({ endpoints: group.endpoints }, platform);
+  await client.get("k");
+  assert.equal(node.count("Get"), 1);
 });

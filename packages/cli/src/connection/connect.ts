@@ -1,4 +1,9 @@
-import { QuorateClient, type QuorateClientOptions, systemPlatform } from "@quorate/client/lib";
+import {
+  type ClientPlatform,
+  QuorateClient,
+  type QuorateClientOptions,
+  systemPlatform,
+} from "@quorate/client/lib";
 import { dialerFor } from "@quorate/client/credentials";
 import { Dialer } from "@quorate/wire/net";
 
@@ -8,9 +13,17 @@ import { connectionSettings, warnOfMixedClusters, markClusterSlow } from "./conn
  * Creates a client; all clients of the CLI come from here. It uses the credentials resolved for the
  * command's target cluster, unless `options` has its own `credentials`.
  */
-export function connect(options: QuorateClientOptions): QuorateClient {
+export function connect({
+  isInteractive = false,
+  ...options
+}: QuorateClientOptions & Pick<ClientPlatform, "isInteractive">): QuorateClient {
   const settings = options.credentials === undefined ? connectionSettings() : {};
-  const platform = { ...systemPlatform, warn: warnOfMixedClusters, onSlow: markClusterSlow };
+  const platform = {
+    ...systemPlatform,
+    warn: warnOfMixedClusters,
+    onSlow: markClusterSlow,
+    isInteractive,
+  };
   return new QuorateClient({ clientName: "quorate", ...settings, ...options }, platform);
 }
 

@@ -157,7 +157,12 @@ export class DashRuntime {
       return await writeKey(this.#clusterClient.get(), key, value, this.#closeController.signal);
     }
     const endpoints = [...this.#clusterClient.endpoints];
-    await using client = connect({ endpoints, clientName: "quorate-dash", sessions: false });
+    await using client = connect({
+      endpoints,
+      clientName: "quorate-dash",
+      sessions: false,
+      isInteractive: true,
+    });
     return await writeKey(client, key, value, this.#closeController.signal);
   }
 
@@ -257,6 +262,9 @@ function writeFailureMessage(key: string, error: unknown): StatusMessage {
   if (error instanceof RequestError && error.outcome === "unknown") {
     const text = `outcome unknown, ${key} may still be written: ${why}`;
     return { severity: "warning", text };
+  }
+  if (error instanceof RequestError && error.code === "proposalDropped") {
+    return { severity: "bad", text: `${key} was not written: a later leader overwrote its entry` };
   }
   return { severity: "bad", text: `${key} was not written: ${why}` };
 }

@@ -182,9 +182,19 @@ function failureMessage(
       if (failedRequest.error.code === "overloaded") {
         return `${failedRequest.error.message} (${waited})`;
       }
+      if (failedRequest.error.code === "proposalDropped") {
+        return `not written: a later leader overwrote the entry (${waited})`;
+      }
       if (isRecovering(report.nodes)) return `a recovery has not finished (${waited})`;
       if (report.health === "waiting") return `the nodes have no data yet (${waited})`;
       if (report.health === "unreachable") return `no node has replied (${waited})`;
+      if (
+        failedRequest.error.code === "timeout" &&
+        report.leader !== null &&
+        upVoterCount < quorum
+      ) {
+        return `no majority: ${report.leader.id} leads, but ${upVoterCount} of ${voterCount} nodes answer, and ${quorum} are needed (${waited})`;
+      }
       return upVoterCount < quorum
         ? `no leader: ${upVoterCount} of ${voterCount} nodes answer, ${quorum} ${quorum === 1 ? "is" : "are"} needed to commit (${waited})`
         : `no leader accepted the request (${waited}): ${failedRequest.error.message}`;

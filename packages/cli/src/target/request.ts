@@ -24,6 +24,7 @@ export async function sendRequestTo<T>(
   const { givenTimeoutMs } = context.options;
   const client = connect({
     endpoints: [...target.endpoints],
+    isInteractive: true,
     // Require the local cluster's id. If that cluster is stopped, another cluster may be listening
     // on its ports.
     ...(target.cluster === null ? {} : { clusterId: target.cluster.file.clusterId }),

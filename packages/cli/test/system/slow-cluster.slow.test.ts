@@ -45,3 +45,16 @@ test("up --slow: the cluster stays slowed down until it is started with --no-slo
   await quorate.succeed("down");
   assert.equal(await isSlowAfterUp("--no-slow"), false);
 });
+
+test("up --slow: a leader without a majority keeps a write, and commits it when the followers return", async (t) => {
+  const quorate = await LocalQuorate.prepare(t);
+  await quorate.up("--slow", "-n", "2");
+  await quorate.succeed("put", "x", "1");
+  await quorate.succeed("kill", "follower");
+  const get = await quorate.fail(5, "get", "x", "--timeout", "7s");
+  assert.match(get.stderr, /no majority: n\d leads/u);
+  await quorate.fail(6, "put", "x", "2", "--timeout", "8s");
+  await quorate.succeed("start");
+  await quorate.succeed("put", "y", "1");
+  assert.equal(await quorate.succeed("get", "x"), "2\n");
+});

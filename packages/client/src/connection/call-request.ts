@@ -41,7 +41,15 @@ export interface CallRequest<Result> {
    * deduplicate such commands, even within a session.
    */
   readonly isApplicationCommand?: true;
+  /**
+   * Set if the caller can do without this request. An interactive client of a slow cluster then
+   * ends it with a {@link LeaderStalledError} if the leader does not commit it in the usual time.
+   */
+  readonly isOptional?: true;
 }
+
+/** The node still leads, but has not committed an optional request. Never reaches the application. */
+export class LeaderStalledError extends Error {}
 
 /** How to build a request of type `T` and read its reply. */
 export interface RequestSpec<T extends ClientRequest["type"], Result> {

@@ -4,7 +4,7 @@ import { REQUEST_ERRORS, pacedMs } from "@quorate/wire";
 import { addAbortListener, removeAbortListener } from "../runtime/abort-listeners.ts";
 import { AttemptLog } from "./attempt-log.ts";
 import type { InFlightCalls, TimedCall } from "./in-flight-calls.ts";
-import type { CallRequest } from "./call-request.ts";
+import { type CallRequest, LeaderStalledError } from "./call-request.ts";
 import type { ClientPlatform } from "../runtime/client-platform.ts";
 import type { KnownNodes } from "./known-nodes.ts";
 import type { LinkRequest, LinkRequestHandlers } from "./node-link.ts";
@@ -182,6 +182,18 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     }
   }
 
+  get #suspectAfterMs(): number {
+    return this.#context.nodes.paced(SUSPECT_AFTER_MS);
+  }
+
+  get #isWatched(): boolean {
+    return this.#context.platform.isInteractive === true && this.#context.nodes.isSlowMode === true;
+  }
+
+  get #endsIfLeaderStalls(): boolean {
+    return this.#isWatched && this.#request.isOptional === true;
+  }
+
   get wakeAtMs(): number {
     return Math.min(this.#deadlineMs, this.#attempt?.silenceCheckAtMs ?? Infinity);
   }
@@ -225,9 +237,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
    */
   historyChanged(why: string): void {
     if (this.#settled || this.#request.pinnedTo !== null) return;
-    const error = historyChangedError(why, this.#currentOutcome());
-    this.#settle();
-    this.#owner.failed(error);
+    this.#reject(historyChangedError(why, this.#currentOutcome()));
   }
 
   #startAttempt(nowMs?: number): void {
@@ -274,7 +284,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     this.#attempt = attempt;
     const limitMs = this.#attemptLimitMs();
     if (limitMs !== null) {
-      attempt.silenceCheckAtMs = waitStartMs + Math.min(SUSPECT_AFTER_MS, limitMs);
+      attempt.silenceCheckAtMs = waitStartMs + Math.min(this.#suspectAfterMs, limitMs);
       inFlight.scheduleWake(attempt.silenceCheckAtMs, nowMs);
     }
     attempt.request = link.request((requestId) => this.#request.build(requestId), attempt);
@@ -333,6 +343,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   }
 
   #mayRetry({ code, outcome }: ErrorReply): boolean {
+    if (code === "proposalDropped" && this.#effect === "write" && this.#isWatched) return false;
     const isFinal = REQUEST_ERRORS[code].retry === "never";
     const isSafe = outcome === "notApplied" || this.#effect !== "write";
     return isSafe && !isFinal && this.#request.pinnedTo === null;
@@ -413,12 +424,14 @@ export class Call<Result> implements TimedCall, AttemptOwner {
       this.#onAttemptTimeout(attempt, limitMs);
       return;
     }
-    const isSuspect = silentMs >= SUSPECT_AFTER_MS;
+    const isSuspect = silentMs >= this.#suspectAfterMs;
     if (isSuspect) {
       attempt.stopProbing ??=
-        this.#effect === "read" ? this.#probeLiveness(attempt) : this.#searchForLeader(attempt);
+        this.#effect === "read" && !this.#endsIfLeaderStalls
+          ? this.#probeLiveness(attempt)
+          : this.#searchForLeader(attempt);
     }
-    const nextSilenceThresholdMs = isSuspect ? limitMs : Math.min(SUSPECT_AFTER_MS, limitMs);
+    const nextSilenceThresholdMs = isSuspect ? limitMs : Math.min(this.#suspectAfterMs, limitMs);
     attempt.silenceCheckAtMs = nowMs + nextSilenceThresholdMs - silentMs;
     this.#context.inFlight.scheduleWake(attempt.silenceCheckAtMs, nowMs);
   }
@@ -454,15 +467,15 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     const { stack } = this.#context.platform;
     const check = (): void => {
       // The status may be queued behind a large reply that has begun to arrive.
-      if (this.#silenceMs(attempt) < SUSPECT_AFTER_MS) {
-        timer = afterTurns(stack, SUSPECT_AFTER_MS, check);
+      if (this.#silenceMs(attempt) < this.#suspectAfterMs) {
+        timer = afterTurns(stack, this.#suspectAfterMs, check);
         return;
       }
       this.#abandonAttempt(attempt, "no answer to the request or to a status probe");
       this.#retry();
     };
     const { roundTripMs } = this.#context.nodes.link(attempt.endpoint).timing;
-    let timer = afterTurns(stack, SUSPECT_AFTER_MS + roundTripMs, check);
+    let timer = afterTurns(stack, this.#suspectAfterMs + roundTripMs, check);
     const cancelTimer = (): void => timer.cancel();
     const probe = this.#context.nodes
       .link(attempt.endpoint)
@@ -492,7 +505,8 @@ export class Call<Result> implements TimedCall, AttemptOwner {
       onFound: (leaderEndpoint) => {
         attempt.stopProbing = null;
         if (leaderEndpoint === endpoint) {
-          this.#scheduleRecheck(attempt);
+          if (this.#endsIfLeaderStalls) this.#reject(new LeaderStalledError());
+          else this.#scheduleRecheck(attempt);
           return;
         }
         this.#abandonAttempt(attempt, `no answer, and the leader is now at ${leaderEndpoint}`);
@@ -543,7 +557,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
       return;
     }
     const { stack, random } = this.#context.platform;
-    const pauseMs = retryPauseMs(this.#retryCount, random());
+    const pauseMs = this.#context.nodes.paced(retryPauseMs(this.#retryCount, random()));
     this.#retryTimer = stack.after(pauseMs, () => this.#startAttempt());
   }
 
@@ -554,9 +568,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
 
   #timeOut(): void {
     if (this.#settled) return;
-    const error = this.timeoutError(this.#limits.timeoutMs);
-    this.#settle();
-    this.#owner.failed(error);
+    this.#reject(this.timeoutError(this.#limits.timeoutMs));
   }
 
   timeoutError(timeoutMs: number): RequestError {
@@ -603,6 +615,11 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     this.#settle();
     const attempts = this.#attemptLog.list();
     this.#owner.failed(new RequestError(code, outcome, { message, attempts, cause }));
+  }
+
+  #reject(error: Error): void {
+    this.#settle();
+    this.#owner.failed(error);
   }
 
   #settle(): void {

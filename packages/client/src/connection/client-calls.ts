@@ -1,7 +1,7 @@
 import { deferred, type NetworkStack } from "@quorate/wire/net";
 import { type SessionOperation, type SessionReply, pacedMs } from "@quorate/wire";
 import { Call, type CallContext, type CallOwner, type CallSpec } from "./call.ts";
-import { type CallRequest, callRequest } from "./call-request.ts";
+import { type CallRequest, callRequest, LeaderStalledError } from "./call-request.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import {
   limitsAfter,
@@ -159,9 +159,10 @@ export class CallRunner {
         this.#startCall({ request, effect: request.effect, limits, owner, trace });
       } else {
         const send: SendWrite<Result> = (getSessionOperation, remainingLimits, sessionWrite) => {
-          const request = build(getSessionOperation);
+          const request = build(getSessionOperation ?? (() => null));
           const isDeduplicated =
-            request.isApplicationCommand !== true || sessions.deduplicatesCommands;
+            getSessionOperation !== null &&
+            (request.isApplicationCommand !== true || sessions.deduplicatesCommands);
           this.#startCall({
             request: isDeduplicated
               ? request
@@ -247,6 +248,7 @@ export class CallRunner {
   #createSessions(): Sessions {
     return new Sessions({
       stack: this.context.platform.stack,
+      paced: (usualMs) => this.context.nodes.paced(usualMs),
       open: () =>
         // Opening a session has no timeout, because each write that waits for it has its own
         // timeout.
@@ -259,11 +261,12 @@ export class CallRunner {
               extractResult: sessionOf,
             }),
             attemptTimeoutBaseMs: this.timeoutMs,
+            isOptional: true,
           },
         ),
       keepAlive: (sessionId) =>
         this.#startUnthrottled(
-          { timeoutMs: pacedMs(this.#baseTimeoutMs, this.context.nodes.isSlowMode), signal: null },
+          { timeoutMs: this.context.nodes.paced(this.#baseTimeoutMs), signal: null },
           callRequest("KeepSession", {
             operationName: "session keep-alive",
             fields: () => ({ sessionId }),
@@ -424,9 +427,9 @@ function withoutDeduplication<Result>(
   };
 }
 
-/** Sends a write with its session id and serial number, and reports the outcome to `owner`. */
+/** Sends a write with its session id and serial number, if any, and reports the outcome to `owner`. */
 type SendWrite<Result> = (
-  getSessionOperation: () => SessionOperation,
+  getSessionOperation: (() => SessionOperation) | null,
   limits: RequestLimits,
   owner: CallOwner<Result>,
 ) => void;
@@ -503,8 +506,13 @@ class SessionWrite<Result> implements CallOwner<Result> {
   }
 
   async #waitForSlotAndSend(): Promise<void> {
-    const slot = await this.#sessions.waitForSlot(() => this.#limitsLeft());
-    this.#send(slot, this.#limitsLeft());
+    try {
+      const slot = await this.#sessions.waitForSlot(() => this.#limitsLeft());
+      this.#send(slot, this.#limitsLeft());
+    } catch (error) {
+      if (!(error instanceof LeaderStalledError)) throw error;
+      this.#spec.send(null, this.#limitsLeft(), this);
+    }
   }
 
   #send(slot: WriteSlot, limits: RequestLimits): void {

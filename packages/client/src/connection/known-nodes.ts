@@ -2,6 +2,7 @@ import {
   type Hello,
   HISTORY_CAPABILITY,
   lastNumberOf,
+  pacedMs,
   type LogIndex,
   type MemberStatus,
   type NodeId,
@@ -99,6 +100,11 @@ export class KnownNodes {
   /** The endpoint for requests that need the leader: the leader, or a follower that forwards to it. */
   get leaderEndpoint(): string | null {
     return this.sameClusterCheck.isPending ? null : this.#leaderEndpoint;
+  }
+
+  /** Scales a wait that depends on the speed of Raft, once the cluster is known to be slow. */
+  paced(usualMs: number): number {
+    return pacedMs(usualMs, this.isSlowMode);
   }
 
   has(endpoint: string): boolean {

@@ -321,6 +321,10 @@ export class NodeSearch {
     if (!isLeader) {
       this.#logFailure(endpoint, notLeaderError(status, !this.#nodes.mayWriteTo(endpoint)));
     }
+    // A slow cluster's leader stays when it is cut off, so let the others report a later term first.
+    const mayBeReplaced =
+      isLeader && this.#nodes.isSlowMode === true && this.#searchedMs() < CONNECT_GRACE_MS;
+    if (mayBeReplaced) return this.#pollNewEndpoints();
     const mayHaveAlternative =
       this.#searchedMs() < CONNECT_GRACE_MS || this.#hasOtherConnection(endpoint);
     for (const waiter of this.#waiters) {
@@ -347,7 +351,8 @@ export class NodeSearch {
    * partitioned or removed. Also reconnects if the node's disk is stuck.
    */
   #reconnectIfUnusable(endpoint: string, status: NodeStatus): void {
-    const isSearchOverdue = this.#waiters.size > 0 && this.#searchedMs() >= RECONNECT_AFTER_MS;
+    const isSearchOverdue =
+      this.#waiters.size > 0 && this.#searchedMs() >= this.#nodes.paced(RECONNECT_AFTER_MS);
     if (isSearchOverdue) this.#reconnect(endpoint, status);
     else this.reconnectIfDiskStuck(endpoint, status);
   }
@@ -358,7 +363,7 @@ export class NodeSearch {
    */
   #reconnect(endpoint: string, { members }: NodeStatus): void {
     const nowMs = this.#platform.stack.nowMs();
-    if (nowMs - this.#reconnectedAt < RECONNECT_AFTER_MS) return;
+    if (nowMs - this.#reconnectedAt < this.#nodes.paced(RECONNECT_AFTER_MS)) return;
     if (members.some(({ address }) => address === endpoint) || this.#hasOtherConnection(endpoint)) {
       return;
     }
@@ -381,7 +386,7 @@ export class NodeSearch {
     if (leaderLink === null) return false;
     const searchedMs = this.#searchedMs();
     if (leaderLink.wasEverConnected || this.#nodes.leaderEndpoint !== null) {
-      return searchedMs >= FORWARD_AFTER_MS;
+      return searchedMs >= this.#nodes.paced(FORWARD_AFTER_MS);
     }
     return leaderLink.isUnreachable || searchedMs >= CONNECT_GRACE_MS;
   }

@@ -32,6 +32,8 @@ export interface SessionsOptions {
   /** Closes the session in the cluster. */
   readonly end: (sessionId: number) => void;
   readonly stack: NetworkStack;
+  /** Scales a timeout to the speed of the cluster. */
+  readonly paced: (usualMs: number) => number;
 }
 
 /**
@@ -192,7 +194,7 @@ export class Sessions {
     // write, and keep the process alive.
     const { timeoutMs, signal } = firstWaiter.limits();
     this.#startOrJoinOpenCall()
-      .wait({ timeoutMs: Math.min(timeoutMs, EXTRA_OPEN_TIMEOUT_MS), signal })
+      .wait({ timeoutMs: Math.min(timeoutMs, this.#options.paced(EXTRA_OPEN_TIMEOUT_MS)), signal })
       .then(
         () => this.#openExtraSession(),
         () => undefined,

@@ -195,7 +195,7 @@ async function contend<Result>(
       if (stack.nowMs() >= endMs) throw acquireTimeoutError(options, error);
       options.onRetry?.(error);
     }
-    const pauseMs = retryPauseMs(retry, random());
+    const pauseMs = deps.calls.context.nodes.paced(retryPauseMs(retry, random()));
     if (pauseMs > 0) await new Promise<void>((resolve) => void stack.after(pauseMs, resolve));
   }
 }

@@ -215,7 +215,9 @@ export class BackgroundTask<State extends string> implements ClientResource {
     const { stack, random } = this.#calls.context.platform;
     const { signal } = this;
     if (signal.aborted) return Promise.resolve();
-    const maxDelayMs = Math.min(BACKOFF_MAX_MS, BACKOFF_MIN_MS * 2 ** this.#consecutiveFailures);
+    const maxDelayMs = this.#calls.context.nodes.paced(
+      Math.min(BACKOFF_MAX_MS, BACKOFF_MIN_MS * 2 ** this.#consecutiveFailures),
+    );
     this.#consecutiveFailures += 1;
     return new Promise((resolve) => {
       const finish = (): void => {

@@ -138,7 +138,8 @@ class Candidate implements ClientResource {
   }
 
   async #run(): Promise<void> {
-    const { stack, random } = this.#deps.calls.context.platform;
+    const { platform, nodes } = this.#deps.calls.context;
+    const { stack, random } = platform;
     const { signal } = this.#stopController;
     for (let pauseMs = PAUSE_MIN_MS; !signal.aborted;) {
       const beganMs = stack.nowMs();
@@ -148,8 +149,8 @@ class Candidate implements ClientResource {
         if (this.#isNonRetryable(error)) throw error;
         if (!signal.aborted) this.#onError(error);
       }
-      if (stack.nowMs() - beganMs >= PAUSE_MAX_MS) pauseMs = PAUSE_MIN_MS;
-      await this.#pause(pauseMs * (0.5 + random() / 2));
+      if (stack.nowMs() - beganMs >= nodes.paced(PAUSE_MAX_MS)) pauseMs = PAUSE_MIN_MS;
+      await this.#pause(nodes.paced(pauseMs) * (0.5 + random() / 2));
       pauseMs = Math.min(PAUSE_MAX_MS, pauseMs * 2);
     }
     // Wait until the abandoned campaign's lease is revoked. Otherwise closing the client would

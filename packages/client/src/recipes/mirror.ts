@@ -35,6 +35,7 @@ import type {
 } from "./mirror-types.ts";
 import { BackgroundTask } from "./background-task.ts";
 import type { StackTimer } from "@quorate/wire/net";
+import type { CallContext } from "../connection/call.ts";
 import type { ClientPlatform } from "../runtime/client-platform.ts";
 import { JoinedSignal } from "../runtime/joined-signal.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
@@ -121,7 +122,7 @@ export class LiveMirror<Value> implements Mirror<Value> {
       signal: this.#limits.signal,
       onStateChange: listenerOption(passedOptions, "onStateChange"),
     });
-    this.#age = new MirrorAge(deps.calls.context.platform, {
+    this.#age = new MirrorAge(deps.calls.context, {
       revision: () => this.#revision,
       updateState: () => this.#updateState(),
     });
@@ -268,8 +269,9 @@ export class LiveMirror<Value> implements Mirror<Value> {
         this.#advanceTo(this.#revision);
       },
     });
-    const openTimer = calls.context.platform.stack.after(WATCH_OPEN_TIMEOUT_MS, () => {
-      const message = `no node has opened the mirror's watch within ${WATCH_OPEN_TIMEOUT_MS} ms`;
+    const openTimeoutMs = calls.context.nodes.paced(WATCH_OPEN_TIMEOUT_MS);
+    const openTimer = calls.context.platform.stack.after(openTimeoutMs, () => {
+      const message = `no node has opened the mirror's watch within ${openTimeoutMs} ms`;
       onDisconnect(new RequestError("unreachable", "notApplied", { message }));
     });
     try {
@@ -302,7 +304,7 @@ export class LiveMirror<Value> implements Mirror<Value> {
     if (this.#age.checkFreshness()) {
       if (task.state !== "current") task.reportSuccess("current");
     } else if ((task.error as RequestError | null)?.code !== "tooStale") {
-      const message = `the mirror was last known to be up to date more than ${FRESHNESS_LIMIT_MS} ms ago: its node, the cluster or this program is slow`;
+      const message = `the mirror was last known to be up to date more than ${this.#age.limitMs} ms ago: its node, the cluster or this program is slow`;
       task.reportFailure(new RequestError("tooStale", "notApplied", { message }));
     }
   }
@@ -336,6 +338,7 @@ interface AgeSource {
 /** How long ago a mirror was known to be up to date. */
 class MirrorAge {
   readonly #platform: ClientPlatform;
+  readonly #nodes: CallContext["nodes"];
   readonly #mirror: AgeSource;
   readonly #updateState = (): void => this.#mirror.updateState();
   /**
@@ -346,7 +349,8 @@ class MirrorAge {
   #lastUpToDateAt: ClockReading;
   #timer: StackTimer | null = null;
 
-  constructor(platform: ClientPlatform, source: AgeSource) {
+  constructor({ platform, nodes }: CallContext, source: AgeSource) {
+    this.#nodes = nodes;
     this.#platform = platform;
     this.#mirror = source;
     this.#lastUpToDateAt = readClock(platform);
@@ -364,6 +368,10 @@ class MirrorAge {
     return Math.ceil(elapsedMs(this.#lastUpToDateAt, this.#platform));
   }
 
+  get limitMs(): number {
+    return this.#nodes.paced(FRESHNESS_LIMIT_MS);
+  }
+
   /** Records that the mirror was loaded by a linearizable read, which began at `readStartedAt`. */
   recordLoad(lineage: PinnedLineage, readStartedAt: ClockReading): void {
     this.stop();
@@ -376,7 +384,7 @@ class MirrorAge {
    * change.
    */
   checkFreshness(): boolean {
-    const leftMs = FRESHNESS_LIMIT_MS - this.ms;
+    const leftMs = this.limitMs - this.ms;
     if (leftMs < 0) {
       this.#recentReads?.listeners.add(this.#updateState);
       return false;

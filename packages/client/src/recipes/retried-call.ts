@@ -137,7 +137,10 @@ export class RetriedCall {
     const startMs = this.#nowMs();
     const extraMs =
       this.#conflictedRetries < CONFLICTS_BEFORE_REQUEUE ? 2 * this.#lastCallbackDurationMs : 0;
-    const overtakeAfterMs = Math.min(OVERTAKE_AFTER_MS + extraMs, this.#calls.timeoutMs / 2);
+    const overtakeAfterMs = Math.min(
+      this.#calls.context.nodes.paced(OVERTAKE_AFTER_MS) + extraMs,
+      this.#calls.timeoutMs / 2,
+    );
     const timer = this.#turn?.releaseAfter(overtakeAfterMs);
     try {
       return await this.#scope.race(work);
@@ -207,7 +210,7 @@ export class RetriedCall {
           ),
         ),
     );
-    const pauseMs = this.attemptNumber > 1 ? turn.backoffMs : 0;
+    const pauseMs = this.attemptNumber > 1 ? this.#calls.context.nodes.paced(turn.backoffMs) : 0;
     // The first attempt's duration is not representative: it may have waited for a connection or a
     // leader.
     const expectedAttemptMs = this.attemptNumber > 2 ? this.#shortestAttemptMs : 0;
@@ -220,7 +223,8 @@ export class RetriedCall {
 
   /** @throws RequestError if that was the last attempt. */
   #handleConflict(conflict: Conflict): void {
-    const isCallbackSlow = this.#lastCallbackDurationMs > OVERTAKE_AFTER_MS;
+    const isCallbackSlow =
+      this.#lastCallbackDurationMs > this.#calls.context.nodes.paced(OVERTAKE_AFTER_MS);
     const isConflictedRetry =
       this.attemptNumber > 1 && (isCallbackSlow || this.#turn?.baseState === null);
     if (isConflictedRetry) this.#conflictedRetries += 1;

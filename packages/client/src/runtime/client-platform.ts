@@ -23,6 +23,12 @@ export interface ClientPlatform {
    * so that a person can watch it.
    */
   readonly onSlow?: () => void;
+  /**
+   * Set if a person follows this client's writes in the logs of a slow cluster. If the leader
+   * cannot commit a session there, a write is sent without one, so that it appears in the log. And
+   * a write without a session fails if its entry is overwritten. No effect on other clusters.
+   */
+  readonly isInteractive?: boolean;
 }
 
 /** The real network, clock and random source. */

@@ -1,4 +1,3 @@
-import { pacedMs } from "@quorate/wire";
 import type { CallContext } from "../connection/call.ts";
 import { atDeadline } from "../runtime/long-timer.ts";
 
@@ -24,7 +23,7 @@ export function awaitDisposal(context: CallContext, release: Promise<unknown>): 
     void overdueCounts.set(context, (overdueCounts.get(context) ?? 0) + count);
   return new Promise((resolve) => {
     let state: "waiting" | "overdue" | "settled" = "waiting";
-    const fullMs = pacedMs(DISPOSAL_WAIT_MS, context.nodes.isSlowMode);
+    const fullMs = context.nodes.paced(DISPOSAL_WAIT_MS);
     const waitMs = (overdueCounts.get(context) ?? 0) > 0 ? 0 : fullMs;
     const timer = atDeadline(context.platform.stack, waitMs, () => {
       if (state === "settled") return;

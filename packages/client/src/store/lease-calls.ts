@@ -297,7 +297,8 @@ class HeldLeases {
   }
 
   #checkLater(): void {
-    this.#timer = this.#calls.context.platform.stack.after(EXISTENCE_CHECK_INTERVAL_MS, () => {
+    const { platform, nodes } = this.#calls.context;
+    this.#timer = platform.stack.after(nodes.paced(EXISTENCE_CHECK_INTERVAL_MS), () => {
       this.#timer = null;
       if (this.#leases.size === 0) return;
       this.#checkLater();

@@ -341,7 +341,7 @@ class ClientWatch implements Watch, ClientResource, ServedWatch {
       new RequestError("unreachable", "notApplied", { message, cause: error }),
     );
     this.#retryCount += 1;
-    const pauseMs = retryPauseMs(this.#retryCount, platform.random());
+    const pauseMs = nodes.paced(retryPauseMs(this.#retryCount, platform.random()));
     const pause = platform.stack.after(pauseMs, () => {
       this.#startDeadline();
       if (nextEndpoint === null) this.#findNode();

@@ -145,7 +145,7 @@ export class WatchedNodes {
     node.watches.add(watch);
     adjustWatchCount(node, watch, 1);
     this.#nodes.set(endpoint, node);
-    this.#timer ??= this.#context.platform.stack.after(PROBE_INTERVAL_MS, () => this.#checkAll());
+    this.#timer ??= this.#context.platform.stack.after(this.#intervalMs, () => this.#checkAll());
   }
 
   remove(endpoint: string, watch: ServedWatch): void {
@@ -179,12 +179,16 @@ export class WatchedNodes {
    * before the next periodic probe.
    */
   probeIfDue(endpoint: string, { startKey }: ServedWatch): void {
-    if (this.#probes.hasReplied(endpoint, PROBE_INTERVAL_MS)) return;
+    if (this.#probes.hasReplied(endpoint, this.#intervalMs)) return;
     this.#probes.send(endpoint, startKey);
   }
 
+  get #intervalMs(): number {
+    return this.#context.nodes.paced(PROBE_INTERVAL_MS);
+  }
+
   #checkAll(): void {
-    this.#timer = this.#context.platform.stack.after(PROBE_INTERVAL_MS, () => this.#checkAll());
+    this.#timer = this.#context.platform.stack.after(this.#intervalMs, () => this.#checkAll());
     for (const [endpoint, node] of this.#nodes) this.#check(endpoint, node);
   }
 
@@ -193,7 +197,7 @@ export class WatchedNodes {
     node.health = { hasEvents: false, isCaughtUp: false, hasLeader: false };
     // On a slow connection, a single message with watch events can take several intervals to
     // arrive. The node does not count as silent during that time.
-    const isReceiving = this.#context.nodes.link(endpoint).idleMs("Watch") < PROBE_INTERVAL_MS;
+    const isReceiving = this.#context.nodes.link(endpoint).idleMs("Watch") < this.#intervalMs;
     node.silentIntervals = hasEvents || isReceiving || isCaughtUp ? 0 : node.silentIntervals + 1;
     node.lagCheckIntervalsLeft = isCaughtUp
       ? Math.max(0, node.lagCheckIntervalsLeft - 1)
@@ -203,7 +207,7 @@ export class WatchedNodes {
       const isWholeClusterSlow =
         betterEndpoint === null && hasLeader && this.#isConnectedToOtherNode(endpoint);
       if (!isWholeClusterSlow) {
-        const message = `it has not caught up with the cluster for ${SILENT_INTERVALS_MAX * PROBE_INTERVAL_MS} ms`;
+        const message = `it has not caught up with the cluster for ${SILENT_INTERVALS_MAX * this.#intervalMs} ms`;
         this.#moveWatches(endpoint, node, message, betterEndpoint);
         return;
       }
@@ -225,7 +229,10 @@ export class WatchedNodes {
    * requested after the other node's report.
    */
   #checkLag(endpoint: string, node: WatchedNode): LinkRequest {
-    const other = this.#probes.findMostAdvancedOtherNode(endpoint, LAG_MIN_MS);
+    const other = this.#probes.findMostAdvancedOtherNode(
+      endpoint,
+      this.#context.nodes.paced(LAG_MIN_MS),
+    );
     return this.#context.nodes
       .link(endpoint)
       .request((requestId) => ({ type: "Status", requestId }), {
@@ -235,7 +242,7 @@ export class WatchedNodes {
           const { revision, leaderId } = reply.status;
           node.health.hasLeader = leaderId !== null;
           if (other === null || revision >= other.revision) return;
-          const message = `it lags at revision ${revision}, and ${other.endpoint} had reached ${other.revision} more than ${LAG_MIN_MS} ms ago`;
+          const message = `it lags at revision ${revision}, and ${other.endpoint} had reached ${other.revision} more than ${this.#context.nodes.paced(LAG_MIN_MS)} ms ago`;
           this.#moveWatches(endpoint, node, message, other.endpoint);
         },
         onFailure: () => {
@@ -259,7 +266,8 @@ export class WatchedNodes {
     message: string,
     betterEndpoint: string | null,
   ): void {
-    const untilMs = this.#context.platform.stack.nowMs() + AVOID_LAGGING_NODE_MS;
+    const untilMs =
+      this.#context.platform.stack.nowMs() + this.#context.nodes.paced(AVOID_LAGGING_NODE_MS);
     if (betterEndpoint !== null) this.#laggingNode = { endpoint, untilMs };
     const why =
       node.lastProbeError ?? new ConnectionError("timeout", endpoint, { message, accepted: true });
@@ -366,7 +374,8 @@ class NodeProbes {
   }
 
   #recentReplies(): ProbeReply[] {
-    const sinceMs = this.#context.platform.stack.nowMs() - REPLY_MAX_AGE_MS;
+    const sinceMs =
+      this.#context.platform.stack.nowMs() - this.#context.nodes.paced(REPLY_MAX_AGE_MS);
     return this.#replies.filter(({ receivedMs }) => receivedMs > sinceMs);
   }
 }

@@ -635,7 +635,7 @@ export class RaftDriver<Result> {
   #publishView(view: RaftView): void {
     const before = this.#lastView;
     this.#lastView = view;
-    const leaderTerm = view.role === "leader" && view.leaderId !== null ? view.currentTerm : null;
+    const leaderTerm = view.role === "leader" ? view.currentTerm : null;
     this.#proposals.noteLeadership(leaderTerm, this.#tickCount);
     this.#memberChanges.noteLeadership(leaderTerm, this.#tickCount);
     this.#snapshots.observe(view);

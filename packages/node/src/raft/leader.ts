@@ -13,9 +13,9 @@ import { sendHeartbeat, tickCommitAnnouncements } from "./replication.ts";
 /** One tick of a leader: the quorum check, timeouts and heartbeats. */
 export function tickLeader(state: RaftState, leader: LeaderState): void {
   for (const progress of leader.progress.values()) progress.silentTicks += 1;
-  const lacksMajority = isLeaderWithoutQuorum(state);
-  if (lacksMajority) {
-    abortReads(state);
+  const isWithdrawn = isWithdrawnLeader(state);
+  if (isLeaderWithoutQuorum(state)) {
+    if (isWithdrawn) abortReads(state);
   } else if (!isQuorumActive(state, leader)) {
     state.observer?.changes("quorumSilent");
     becomeFollower(state, null);
@@ -38,7 +38,7 @@ export function tickLeader(state: RaftState, leader: LeaderState): void {
   }
   for (const progress of leader.progress.values()) {
     progress.confirmedLastReads = false;
-    if (lacksMajority && areHeartbeatsPaused(state, progress)) continue;
+    if (isWithdrawn && areHeartbeatsPaused(state, progress)) continue;
     if (isHeartbeatDue || needsEarlyHeartbeat(state, leader, progress)) {
       sendHeartbeat(state, leader, progress);
     }
@@ -47,8 +47,8 @@ export function tickLeader(state: RaftState, leader: LeaderState): void {
 
 /**
  * Whether this server stays leader although it has lost contact with a majority. Such a leader
- * tells its clients that there is no leader. A leader without a majority steps down, unless all of
- * the following hold:
+ * works as usual, but its view has no `leaderId`, so that health checks and recovery see the lost
+ * quorum. A leader without a majority steps down, unless all of the following hold:
  * - `plainElections` is set, which turns off CheckQuorum to match the Raft paper.
  * - Lease reads are off. With lease reads, followers that still hear this leader would refuse to
  * vote for another server.
@@ -62,12 +62,14 @@ export function isLeaderWithoutQuorum(state: RaftState): boolean {
 }
 
 /**
- * Whether a leader without a majority should now skip its heartbeats to this follower. The link may
- * have failed in one direction only: the follower's replies are lost, but heartbeats still arrive
- * and keep it from campaigning. So the leader sends heartbeats for one election timeout, pauses for
- * three, and repeats. It never stops entirely, because some followers are not allowed to campaign,
- * and only a heartbeat restores contact with them.
+ * True only in the replay of a trace from release 0.5, where a leader without a majority refused
+ * proposals and reads, and paused its heartbeats.
  */
+export function isWithdrawnLeader(state: RaftState): boolean {
+  return state.revision === 3 && isLeaderWithoutQuorum(state);
+}
+
+/** A withdrawn leader sends heartbeats for one election timeout, pauses for three, and repeats. */
 function areHeartbeatsPaused(
   { config: { electionTicks } }: RaftState,
   { silentTicks }: Progress,

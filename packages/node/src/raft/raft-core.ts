@@ -34,6 +34,7 @@ import {
   advanceCommitIndex,
   deferFollowerTimeout,
   isLeaderWithoutQuorum,
+  isWithdrawnLeader,
   handleFollowerDown,
   tickLeader,
 } from "./leader.ts";
@@ -220,7 +221,7 @@ export class RaftCore implements LiveView {
    * committed.
    */
   propose(data: Uint8Array): ProposeResult {
-    if (isLeaderWithoutQuorum(this.#state)) return { kind: "notLeader", leaderId: null };
+    if (isWithdrawnLeader(this.#state)) return { kind: "notLeader", leaderId: null };
     const state = this.#state;
     const { leader } = state;
     if (leader === null) return { kind: "notLeader", leaderId: state.leaderId };

@@ -92,11 +92,11 @@ export class RaftState {
   readonly persistence: Persistence;
   observer: Observer | null = null;
   /**
-   * The version of the Raft core's behavior, unrelated to store revisions. It is always 3 in a
+   * The version of the Raft core's behavior, unrelated to store revisions. It is always 4 in a
    * running node. Lower values are used to replay inputs that an older release recorded: 1 for
-   * release 0.3 or earlier, and 2 for release 0.4.
+   * release 0.3 or earlier, 2 for release 0.4, and 3 for release 0.5.
    */
-  readonly revision: 1 | 2 | 3 = 3;
+  readonly revision: 1 | 2 | 3 | 4 = 4;
 
   // Persistent state on all servers.
   currentTerm: Term;

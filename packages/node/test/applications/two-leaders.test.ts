@@ -35,24 +35,39 @@ test("without CheckQuorum, when a partition leaves two leaders, clients of the o
     await scene.until(late.put("y", id));
   }
   await assert.rejects(scene.until(client.get("x", { endpoint: old.address })), {
-    code: "noLeader",
+    code: "timeout",
   });
   for (const heal of heals) heal();
   assert.ok(await scene.runUntil(() => !old.isLeader, 10_000));
 });
 
-for (const leaseReads of [false, true]) {
-  test(`without CheckQuorum, a minority leader refuses writes, ${leaseReads ? "and steps down if lease reads are on" : "but does not step down"}`, async (scene) => {
-    const { old, client, others } = await plainCluster(scene, ["n1", "n2", "n3"], leaseReads);
-    for (const node of others) node.crash();
-    await scene.runFor(1000);
-    assert.equal(old.isLeader, !leaseReads);
-    const refusal = { code: "noLeader", outcome: "notApplied" };
-    await assert.rejects(scene.until(client.put("x", "2")), refusal);
-    for (const node of others) node.start();
-    await scene.until(client.put("x", "3"));
+test("with lease reads, a minority leader steps down even in plain elections", async (scene) => {
+  const { old, client, others } = await plainCluster(scene, ["n1", "n2", "n3"], true);
+  for (const node of others) node.crash();
+  await scene.runFor(1000);
+  assert.equal(old.isLeader, false);
+  await assert.rejects(scene.until(client.put("x", "2")), {
+    code: "noLeader",
+    outcome: "notApplied",
   });
-}
+  for (const node of others) node.start();
+  await scene.until(client.put("x", "3"));
+});
+
+test("without CheckQuorum, a write waits in a lone leader's log, and commits when the followers return", async (scene) => {
+  const { old, others } = await plainCluster(scene, ["n1", "n2", "n3"]);
+  for (const node of others) node.crash();
+  await scene.runFor(1000);
+  const { client } = scene.program("shell", { endpoints: [old.address], sessions: false });
+  const put = client.put("y", "2", { timeoutMs: 60_000 });
+  await scene.runFor(20_000);
+  const entries = await scene.until(client.inspect(old.address).log(20));
+  const entry = entries.find(({ text }) => text.startsWith("put y")) ?? assert.fail("no entry");
+  assert.ok(entry.index > (old.view()?.commitIndex ?? Infinity));
+  for (const node of others) node.start();
+  assert.equal((await scene.until(put)).index, entry.index);
+  assert.equal(old.view()?.currentTerm, entry.term);
+});
 
 test("log inspection: shows a write as applied, its retry as duplicate and a failed condition as refused", async (scene) => {
   const { old, client, others } = await plainCluster(scene, ["n1", "n2", "n3"]);

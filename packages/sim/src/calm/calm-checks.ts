@@ -253,6 +253,8 @@ export async function checkOneWayPartition(
   if (oldLeader === null || viewBefore === null) return;
   if (!hasQuorum(viewBefore.configuration, (id) => id !== oldLeader.id)) return;
   const otherNodes = cluster.nodes.filter((node) => node !== oldLeader);
+  // The paper's leader has no CheckQuorum, and stays. Lease reads turn that check back on.
+  if (plan.raft.plainElections === true && !plan.raft.leaseReads) return;
   // Without pre-votes, the old leader campaigns forever, because it never receives the votes. Each
   // time a voter grants it a vote, the voter resets its own election timer (Raft Fig. 2). So a new
   // leader is possible only if some voter's clock is fast enough to time out before the next

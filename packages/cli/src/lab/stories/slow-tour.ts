@@ -83,27 +83,18 @@ async function splitBrain(lab: StoryRunner): Promise<void> {
     `We cut ${oldLeader} and ${minorityFollower} off. The leader ${oldLeader} still accepts x=3, but 2 of 5 nodes cannot commit it. The other three hear no heartbeats, and elect their own leader.`,
     { title: "Tour 5/6: A split brain" },
   );
+  // The client learns of its leader now, so x=3 goes there even if this process is suspended until
+  // there is another.
+  const client = lab.client(oldLeader, false);
+  await client.status(lab.daemons.addressOf(oldLeader));
   await lab.cutOff(oldLeader, minorityFollower);
   // The put of x=3 is aborted below. Otherwise its client would retry at the next leader, and x=3
   // would be committed after all.
   const writeAbort = new AbortController();
-  const abandonedWrite = outcomeOf(
-    lab.client(oldLeader, false).put("x", "3", { signal: writeAbort.signal }),
-  );
-  const oldLeaderHasWrite = (): boolean => logHasPut(lab.node(oldLeader), "x=3");
-  await lab.until(
-    `${oldLeader} has x=3`,
-    () => oldLeaderHasWrite() || lab.node(oldLeader).leaderId !== oldLeader,
-  );
+  const abandonedWrite = outcomeOf(client.put("x", "3", { signal: writeAbort.signal }));
+  await lab.until(`${oldLeader} has x=3`, () => logHasPut(lab.node(oldLeader), "x=3"));
   writeAbort.abort();
   await abandonedWrite;
-  if (!oldLeaderHasWrite()) {
-    // The old leader stopped accepting writes before x=3 arrived. That can happen on a busy
-    // machine, or if the user suspends the tour with Ctrl-Z. Heal the network, by calling `cutOff`
-    // with no nodes, and start over.
-    await lab.cutOff();
-    return await splitBrain(lab);
-  }
   const leader = await untilStableLeader(lab, majority);
   await lab.caption(
     `There are two leaders, because ${oldLeader} has not heard of the new term. But only ${leader} reaches a majority: it commits x=4, while x=3 is stuck.`,
