@@ -60,6 +60,8 @@ test("live view: the idle sentence says whether heartbeats arrive, even if no fa
         assert.ok(isTrue, `seed ${seed}, frame ${frame}: ${sentence}`);
         said.add(claim);
       }
+      const planted = sentence.replace(/, but its (?:latest )?heartbeat.*/u, ": each heartbeat");
+      assert.ok(planted === sentence || claimsIn(planted, run).some(({ isTrue }) => !isTrue));
     }
   }
   assert.deepEqual(
@@ -132,7 +134,6 @@ const CORRUPTIONS: Readonly<Record<string, SceneCorruption>> = {
 const FALSE_WORDINGS: Readonly<Record<string, readonly [RegExp, string]>> = {
   "early commit": [/(n\d) knows of .* to commit it…/u, "so $1 commits it, applies it"],
   "early win": [/(for (n\d))…/u, "$1; $2 has a majority and is the leader."],
-  "lost heartbeat": [/, but its (?:latest )?heartbeat.*/u, ": each heartbeat"],
   "extra copy": [/knows of 1 of the/u, "knows of 2 of the"],
   "retry called refused": [/but it is a retry/u, "but the store refuses"],
 };
