@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { KvCommand } from "@quorate/node/internal/kv/commands/kv-command";
 import type { KvResult } from "@quorate/node/internal/kv/commands/kv-result";
+import { Outages } from "@quorate/node/internal/service/writes/outages";
 import { RaftGroup } from "../../node/test/mit/raft-group.ts";
 
 const TTL_MS = 10_000;
@@ -74,17 +75,31 @@ test("lease: a lease lasts its full TTL even if the leader fails right after gra
   group.node(old).transferLeadership(group.node(late).id, () => undefined);
   assert(await group.runUntil(() => group.cluster.leader() === group.node(late), 5000));
 
-  await change(group, { kind: "leaseGrant", leaseId: "a1", ttlMs: TTL_MS });
-  const grantedMs = group.nowMs;
+  // Cut the leader off at the instant of the grant. By the next poll, it may have told the others.
+  let grantedMs = 0;
+  const grant = { kind: "leaseGrant", leaseId: "a1", ttlMs: TTL_MS } as const;
+  group.node(late).proposeInSession(grant, null, ({ kind }) => {
+    if (kind === "applied") grantedMs = group.nowMs;
+    group.disconnect(late);
+  });
+  assert(await group.runUntil(() => grantedMs > 0, 5000));
   group.shutdown(late);
   const isUnknown = [old, other].every((server) => group.machine(server)?.leaseCount === 0);
   assert(isUnknown, "nobody else has applied it");
   assert(await group.runUntil(() => group.cluster.leader() !== null, 5000));
+  // Split votes can make the failover an outage, which is not charged and earns a grace period.
+  const downMs = group.nowMs - grantedMs;
+  const extraMs = new Outages(0).isOutage(downMs, group.nowMs)
+    ? downMs + Outages.graceMs(downMs)
+    : 0;
   const first = { kind: "put", key: KEY, value: Buffer.from("first") } as const;
   group.cluster.leader()?.proposeInSession(first, null, () => undefined);
   const isHeld = (): boolean => group.machine(old)?.leaseCount === 1;
   assert(await group.runUntil(isHeld, 1000));
   assert(await group.runUntil(() => !isHeld(), 60_000), "it never ends");
   const lastedMs = group.nowMs - grantedMs;
-  assert(lastedMs >= TTL_MS - 100 && lastedMs <= TTL_MS + 2000, `it lasted ${lastedMs} ms`);
+  assert(
+    lastedMs >= TTL_MS - 100 && lastedMs <= TTL_MS + extraMs + 2000,
+    `it lasted ${lastedMs} ms`,
+  );
 });
