@@ -1,5 +1,8 @@
 import type { Clock, Timer } from "../ports/clock.ts";
 
+/** Enough for the steps of one write, so that the node sleeps again as soon as that is done. */
+const SLEEP_ATTEMPTS_PER_TICK = 8;
+
 export interface TickSourceOptions {
   readonly clock: Clock;
   /** Milliseconds between ticks. */
@@ -51,11 +54,10 @@ export class TickSource {
   /** How many ticks the timer skips, starting at {@link #nextTickMs}. */
   #ticksToSkip = 0;
   /**
-   * Whether {@link sleep} may postpone the timer to skip ticks. False from the moment when the next
-   * tick is known not to be quiet, until that tick is delivered. This spares a busy node from
-   * calling `quietTicks` after every input.
+   * How often {@link sleep} may still find that the next tick is not quiet, before it gives up until
+   * that tick. This spares a busy node from calling `quietTicks` after every input.
    */
-  #maySkipTicks = false;
+  #sleepAttemptsLeft = 0;
 
   constructor(options: TickSourceOptions) {
     this.#options = options;
@@ -72,7 +74,7 @@ export class TickSource {
     this.#timer?.cancel();
     this.#timer = null;
     this.#ticksToSkip = 0;
-    this.#maySkipTicks = false;
+    this.#sleepAttemptsLeft = 0;
   }
 
   /**
@@ -85,18 +87,22 @@ export class TickSource {
     const count = Math.min(this.#dueTicks(), this.#ticksToSkip);
     this.#ticksToSkip = 0;
     this.#nextTickMs += count * this.#options.intervalMs;
-    if (count > 0) this.#options.quietTickHooks?.onSkipped(count);
+    if (count > 0) {
+      this.#sleepAttemptsLeft = SLEEP_ATTEMPTS_PER_TICK;
+      this.#options.quietTickHooks?.onSkipped(count);
+    }
     return true;
   }
 
   /** Call after inputs have been processed: sets the timer to the next tick that is not quiet. */
   sleep(): void {
-    if (!this.#maySkipTicks) return;
+    if (this.#sleepAttemptsLeft === 0) return;
     // Ticks that are overdue after a stall never count as quiet, so that `burstMaxTicks` applies to
     // them.
     const isLate = this.#dueTicks() > 0;
     this.#ticksToSkip = isLate ? 0 : (this.#options.quietTickHooks?.quietTicks() ?? 0);
-    this.#maySkipTicks = this.#ticksToSkip > 0;
+    if (isLate) this.#sleepAttemptsLeft = 0;
+    else if (this.#ticksToSkip === 0) this.#sleepAttemptsLeft -= 1;
     const hasWakeTimeChanged =
       Math.abs(this.#plannedWakeMs - this.#timerDueMs) > this.#options.intervalMs / 2;
     if (isLate || hasWakeTimeChanged) this.#setTimer();
@@ -115,8 +121,8 @@ export class TickSource {
 
   #fire(): void {
     const { clock } = this.#options;
-    this.#maySkipTicks = false;
     this.wake();
+    this.#sleepAttemptsLeft = 0;
     const due = this.#dueTicks();
     if (due === 0) {
       this.#setTimer();
@@ -142,7 +148,7 @@ export class TickSource {
     for (let delivered = 0; delivered < count && this.#timer !== null; delivered++) tick();
     if (this.#timer === null) return;
     this.#ticksToSkip = this.#options.quietTickHooks?.quietTicks() ?? 0;
-    this.#maySkipTicks = this.#ticksToSkip > 0;
+    this.#sleepAttemptsLeft = this.#ticksToSkip > 0 ? SLEEP_ATTEMPTS_PER_TICK : 0;
     this.#setTimer();
   }
 

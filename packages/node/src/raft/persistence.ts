@@ -84,9 +84,11 @@ export class Persistence {
     if (commitIndex > this.#submittedHardState.commitIndex) this.#commitIndexLagTicks += 1;
   }
 
-  /** Whether no batch is in flight, and no commit index is waiting to be stored. */
-  isSettled(commitIndex: LogIndex): boolean {
-    return this.#inFlight === null && commitIndex <= this.#submittedHardState.commitIndex;
+  /** How many ticks may pass before the commit index must be written. 0 during a write. */
+  quietTicks(commitIndex: LogIndex): number {
+    if (this.#inFlight !== null) return 0;
+    if (commitIndex <= this.#submittedHardState.commitIndex) return Infinity;
+    return COMMIT_INDEX_LAG_TICKS - this.#commitIndexLagTicks - 1;
   }
 
   /** Ticks for which the current batch has been in flight. */

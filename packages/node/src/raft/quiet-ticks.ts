@@ -7,10 +7,10 @@ import type { LeaderState, RaftState } from "./raft-state.ts";
  * is overdue, so that the driver then runs every tick on time.
  */
 export function countQuietTicks(state: RaftState): number {
-  if (!state.persistence.isSettled(state.commitIndex) || state.forwardedReads.size > 0) return 0;
+  if (state.forwardedReads.size > 0) return 0;
   const ticks =
     state.leader === null ? followerQuietTicks(state) : leaderQuietTicks(state, state.leader);
-  return Math.max(0, ticks);
+  return Math.max(0, Math.min(ticks, state.persistence.quietTicks(state.commitIndex)));
 }
 
 /** A follower can sleep until the leader's next heartbeat is one tick late. */

@@ -114,6 +114,16 @@ test("in an idle cluster, the leader wakes once per heartbeat, and the followers
   );
 });
 
+test("after a write, a follower's timer fires only to store the commit index", () => {
+  const trio = new Trio();
+  trio.runFor(2000);
+  const followers = [...trio.nodes.values()].filter((node) => node !== trio.leader);
+  for (const node of followers) node.firedTimers = 0;
+  trio.leader.put("v");
+  trio.runFor(1000);
+  for (const { firedTimers } of followers) assert.ok(firedTimers <= 3, `${firedTimers} timers`);
+});
+
 test("when an idle node runs timer ticks late, its trace records the time at which each tick was due", () => {
   const traces: NodeTrace[] = [];
   let nodes: Trio["nodes"] | undefined = undefined;
