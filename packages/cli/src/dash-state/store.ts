@@ -34,6 +34,12 @@ const SILENT_AFTER_MS = 1_500;
 const STALLED_AFTER_MS = 750;
 
 /**
+ * A node is taken to have run until at most this long before its connection closed. An idle node's
+ * last message can be half a second old, which would make a failover seem that much longer.
+ */
+const CLOSE_NOTICED_MS = 100;
+
+/**
  * An update received on a link, or the end of the link's connection. These reports determine the
  * link's `linkState`.
  */
@@ -281,7 +287,7 @@ function endLink(
   const keepsLinkState = problem.verdict === "connecting" && isUnavailable(link.linkState);
   const linkState = keepsLinkState ? link.linkState : problem.verdict;
   const changed = linkState !== link.linkState;
-  const lostAtMs = link.lostAtMs ?? link.lastMessageMs ?? atMs;
+  const lostAtMs = link.lostAtMs ?? Math.max(link.lastMessageMs ?? atMs, atMs - CLOSE_NOTICED_MS);
   const next: NodeLink = {
     ...link,
     linkState,

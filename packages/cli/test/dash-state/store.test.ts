@@ -87,6 +87,19 @@ describe("dashboard state: the status and connection of a node", () => {
     assert.deepEqual(cluster.state, before);
   });
 
+  it("a killed node's outage starts at its last message, unless it had been idle since", () => {
+    for (const [idleMs, agoMs] of [
+      [30, 30],
+      [450, 100],
+    ] as const) {
+      const cluster = SyntheticCluster.healthy(THREE);
+      cluster.report(["n1"]);
+      cluster.atMs += idleMs;
+      cluster.end("n1", "connecting", "the connection was cut");
+      assert.equal(cluster.state.links.get(addressOf("n1"))?.lostAtMs, cluster.atMs - agoMs);
+    }
+  });
+
   it("a dropped connection alone does not mark the node as down", () => {
     const cluster = SyntheticCluster.healthy(THREE);
     cluster.end("n3", "connecting", "the connection was cut");

@@ -134,8 +134,8 @@ export class Subscription implements TelemetryListener {
   }
 
   #sendDelta(before: NodeStatus): void {
-    // A slightly stale cached status is fine: every Raft tick triggers another delta, which carries
-    // any change missed here.
+    // A slightly stale cached status is fine: even an idle node triggers another delta, which
+    // carries any change missed here.
     const changed = changedFields(before, this.#readStatusAndMarkSent(this.#statusIntervalMs / 2));
     if (Object.keys(changed).length === 0) return;
     this.#send({ type: "StreamDelta", requestId: this.#requestId, changed });

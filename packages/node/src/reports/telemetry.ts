@@ -3,7 +3,7 @@ import { encodeEventName } from "@quorate/wire";
 import type { RaftDriver } from "../driver/raft-driver.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { Clock } from "../ports/clock.ts";
-import type { PersistBatch } from "../raft/index.ts";
+import type { PersistBatch, RaftView } from "../raft/index.ts";
 import type { SnapshotName } from "../ports/snapshot-store.ts";
 import type { DriverObserver, SnapshotWork } from "../driver/driver-outcomes.ts";
 import { EventRing } from "./event-ring.ts";
@@ -22,6 +22,11 @@ import {
   snapshotTaken,
 } from "./snapshot-events.ts";
 import type { Storage } from "../ports/storage.ts";
+
+/** A node is idle once it has only exchanged heartbeats for this long. */
+const IDLE_AFTER_MS = 2000;
+/** An idle node's status differs only in its timers, so subscribers get it at this interval. */
+const IDLE_STATUS_INTERVAL_MS = 500;
 
 /**
  * A subscriber to a node's status and events. A notification only says that something has changed.
@@ -76,6 +81,10 @@ export class Telemetry implements DriverObserver<KvResult> {
   #readsServed = 0;
   #requestsFailed = 0;
   #writesApplied = 0;
+  /** Whether there was an event, a request or a new listener since the last observed step. */
+  #hasNews = false;
+  #lastActiveMs = 0;
+  #lastIdleInterval = 0;
   readonly #node: Dependencies;
   readonly #listeners = new Set<TelemetryListener>();
   readonly #persistLatencies = new LatencyWindow();
@@ -95,6 +104,7 @@ export class Telemetry implements DriverObserver<KvResult> {
 
   addListener(listener: TelemetryListener): void {
     this.#listeners.add(listener);
+    this.#hasNews = true;
   }
 
   removeListener(listener: TelemetryListener): void {
@@ -115,16 +125,19 @@ export class Telemetry implements DriverObserver<KvResult> {
     const isWarning = severity === "warning" || severity === "bad";
     const level = kind === "committed" ? "debug" : isWarning ? "warn" : "info";
     log[level]({ event: kind, term, ...details }, text);
+    this.#hasNews = true;
     for (const listener of this.#listeners) listener.onEvents();
     return event;
   }
 
   noteRead(): void {
     this.#readsServed += 1;
+    this.#hasNews = true;
   }
 
   noteFailure(): void {
     this.#requestsFailed += 1;
+    this.#hasNews = true;
   }
 
   /** A write at this leader was applied, `durationMs` after it was proposed. */
@@ -156,7 +169,18 @@ export class Telemetry implements DriverObserver<KvResult> {
     };
   }
 
-  onStep(): void {
+  onStep(_before: RaftView, view: RaftView): void {
+    if (this.#listeners.size === 0) return;
+    const { clock, identity, wallMs } = this.#node;
+    const nowMs = clock.nowMs();
+    // The dashboard draws a slow cluster's timers as they run down.
+    const isSlow = identity.messageDelayMs !== undefined;
+    if (this.#hasNews || isSlow || !isAtRest(view)) this.#lastActiveMs = nowMs;
+    this.#hasNews = false;
+    // By the wall clock, so that all nodes report together, and a dashboard draws once for them.
+    const interval = Math.floor(wallMs() / IDLE_STATUS_INTERVAL_MS);
+    if (nowMs - this.#lastActiveMs > IDLE_AFTER_MS && interval === this.#lastIdleInterval) return;
+    this.#lastIdleInterval = interval;
     for (const listener of this.#listeners) listener.onStateChanged();
   }
 
@@ -194,6 +218,14 @@ export class Telemetry implements DriverObserver<KvResult> {
   stop(): void {
     this.eventSource.stop();
   }
+}
+
+/** Whether the whole log is applied and replicated, and no heartbeat is overdue. */
+function isAtRest(view: RaftView): boolean {
+  const { lastLogIndex, peers } = view;
+  if (view.leaderId === null || view.lastApplied < lastLogIndex) return false;
+  if (view.role !== "leader") return view.electionTicksLeft > (2 / 3) * view.electionTimeoutTicks;
+  return peers.every((peer) => peer.recentlyActive && peer.matchIndex === lastLogIndex);
 }
 
 /** Index of the last log entry that was on disk when the node opened its data directory. */

@@ -11,7 +11,7 @@ import type { Storage } from "../../src/ports/storage.ts";
 import type { Transport, TransportHandlers } from "../../src/ports/transport.ts";
 import type { PersistBatch } from "../../src/raft/index.ts";
 import { RAFT_DEFAULTS } from "../../src/raft/index.ts";
-import type { ProposalOutcome } from "../../src/driver/driver-outcomes.ts";
+import type { DriverObserver, ProposalOutcome } from "../../src/driver/driver-outcomes.ts";
 import { type CreateCore, RaftDriver } from "../../src/driver/raft-driver.ts";
 import { SimSnapshotFiles, SimSnapshotStore } from "../../../sim/src/disk/sim-snapshot-store.ts";
 import { advance } from "./advance.ts";
@@ -108,6 +108,7 @@ export class Bench {
   readonly driver: RaftDriver<KvResult>;
 
   firedTimers = 0;
+  readonly observers: Pick<DriverObserver<KvResult>, "onStep" | "onPeerDown">[] = [];
 
   constructor(
     voters: readonly NodeId[],
@@ -139,7 +140,15 @@ export class Bench {
       }),
       snapshotLogBytes: Number.MAX_SAFE_INTEGER,
       snapshotSendBytesPerSecond: Number.MAX_SAFE_INTEGER,
-      observer: { onStep: () => {}, onApplied: (entry) => this.log.push(`apply ${entry.index}`) },
+      observer: {
+        onStep: (...views) => {
+          for (const one of this.observers) one.onStep?.(...views);
+        },
+        onPeerDown: (...peer) => {
+          for (const one of this.observers) one.onPeerDown?.(...peer);
+        },
+        onApplied: (entry) => this.log.push(`apply ${entry.index}`),
+      },
     });
     this.driver.start();
   }

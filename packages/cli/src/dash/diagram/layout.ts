@@ -58,6 +58,9 @@ const ANIMATED_GAP_ROWS = 4;
 const CLIENT_WIDTH = 10;
 /** The number of segments with which `evenlySpacedRingPoints` approximates the ring's outline. */
 const CURVE_SAMPLES = 240;
+const CURVE = Array.from({ length: CURVE_SAMPLES + 1 }, (_, at) =>
+  pointOnRing(at / CURVE_SAMPLES, 0.7),
+);
 
 /**
  * The screen area of one side of a network partition. `side` is null for the area of the nodes that
@@ -271,12 +274,9 @@ function evenlySpacedRingPoints(
   box: BoxSize,
   offset: number,
 ): Point[] {
-  const curve = Array.from({ length: CURVE_SAMPLES + 1 }, (_, at) =>
-    pointOnRing(at / CURVE_SAMPLES, 0.7),
-  );
   let length = 0;
-  const distances = curve.map((point, at) => {
-    const before = curve[at - 1] ?? point;
+  const distances = CURVE.map((point, at) => {
+    const before = CURVE[at - 1] ?? point;
     length += Math.max(
       (Math.abs(point.x - before.x) * extent.x) / (box.width + box.gap.x),
       (Math.abs(point.y - before.y) * extent.y) / (box.height + box.gap.y),
@@ -285,7 +285,7 @@ function evenlySpacedRingPoints(
   });
   return Array.from({ length: count }, (_, at) => {
     const wanted = ((at + offset) * length) / count - 1e-9;
-    return curve[distances.findIndex((distance) => distance >= wanted)] ?? { x: 0, y: 0 };
+    return CURVE[distances.findIndex((distance) => distance >= wanted)] ?? { x: 0, y: 0 };
   });
 }
 
