@@ -120,5 +120,8 @@ export class EntryApplier<Result> {
     proposals.onNonCommandCommitted(entry.index, leaderId);
     if (entry.kind === "configuration") memberChanges.onEntryApplied(entry, null, leaderId);
     else memberChanges.onNonCommandCommitted(entry.index, leaderId);
+    // Every term begins with a no-op, so commands need not check for a new term.
+    proposals.onTermCommitted(entry.term, leaderId);
+    memberChanges.onTermCommitted(entry.term, leaderId);
   }
 }

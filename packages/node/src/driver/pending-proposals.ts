@@ -88,6 +88,16 @@ export class PendingProposals<Result> {
   }
 
   /**
+   * An entry of `term` was applied. Terms never decrease along a log, so no waiting proposal of an
+   * earlier term can be committed after it, even if the log never grows to that proposal's index.
+   */
+  onTermCommitted(term: Term, leaderId: NodeId | null): void {
+    const dropped = this.#byIndex.entries().filter(([, pending]) => pending.term < term);
+    for (const [index] of dropped) this.#byIndex.delete(index);
+    for (const [, pending] of dropped) this.#fail(pending, "notApplied", leaderId);
+  }
+
+  /**
    * A snapshot replaced the log up to `index`, so the outcome of proposals in that range is
    * unknown.
    */

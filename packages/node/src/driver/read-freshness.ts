@@ -101,7 +101,8 @@ export class ReadFreshness {
     const { electionTimeoutMs } = this.#node.identity;
     const nowMs = this.#detectStallAndGetTime();
     const isCaughtUpLeader = view.role === "leader" && lastApplied >= view.commitIndex;
-    if (isCaughtUpLeader && view.confirmedRound > 0) {
+    // A slow cluster's leader stays without a majority, but then names no leader.
+    if (isCaughtUpLeader && view.leaderId !== null && view.confirmedRound > 0) {
       return Math.ceil(nowMs - (this.#stall?.sinceMs ?? nowMs) + electionTimeoutMs);
     }
     if (this.#lastKnownFreshAtMs === null) return UNKNOWN_AGE_MS;

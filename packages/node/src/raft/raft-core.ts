@@ -146,6 +146,7 @@ export type LiveView = Pick<
   RaftView,
   | "role"
   | "currentTerm"
+  | "leaderId"
   | "commitIndex"
   | "lastLogIndex"
   | "durableIndex"
@@ -408,6 +409,10 @@ export class RaftCore implements LiveView {
     return this.#state.votedFor;
   }
 
+  get leaderId(): NodeId | null {
+    return isLeaderWithoutQuorum(this.#state) ? null : this.#state.leaderId;
+  }
+
   get commitIndex(): LogIndex {
     return this.#state.commitIndex;
   }
@@ -444,7 +449,7 @@ export class RaftCore implements LiveView {
       role: state.role,
       currentTerm: state.currentTerm,
       votedFor: state.votedFor,
-      leaderId: isLeaderWithoutQuorum(state) ? null : state.leaderId,
+      leaderId: this.leaderId,
       commitIndex: state.commitIndex,
       lastApplied: state.lastApplied,
       firstLogIndex: log.firstIndex,

@@ -69,6 +69,40 @@ test("without CheckQuorum, a write waits in a lone leader's log, and commits whe
   assert.equal(old.view()?.currentTerm, entry.term);
 });
 
+test("a cut-off leader's writes are known to be overwritten, even beyond the end of the new leader's log", async (scene) => {
+  const { old, others } = await plainCluster(scene, ["n1", "n2", "n3"]);
+  const { client } = scene.program("shell", { endpoints: [old.address], sessions: false });
+  const { term } = await scene.until(client.put("x", "2"));
+  const heal = scene.partition(
+    old.id,
+    others.map(({ id }) => id),
+  );
+  // Without a session, a write is sent again only if it is known not to be applied.
+  const aborted = new AbortController();
+  const fillers = Promise.allSettled(
+    ["a", "b", "c", "d"].map((key) => client.put(key, "1", { signal: aborted.signal })),
+  );
+  const put = client.put("y", "2", { timeoutMs: 60_000 });
+  await scene.runFor(3000);
+  aborted.abort();
+  await scene.until(fillers);
+  heal();
+  assert.ok((await scene.until(put)).term > term);
+});
+
+test("without CheckQuorum, a cut-off leader refuses a read with a staleness bound", async (scene) => {
+  const { old, client, others } = await plainCluster(scene, ["n1", "n2", "n3"]);
+  const read = () => scene.until(client.get("x", { endpoint: old.address, maxStalenessMs: 1000 }));
+  await scene.runFor(3000);
+  assert.equal((await read()).found?.text(), "1");
+  scene.partition(
+    old.id,
+    others.map(({ id }) => id),
+  );
+  await scene.runFor(3000);
+  await assert.rejects(read(), { code: "tooStale" });
+});
+
 test("log inspection: shows a write as applied, its retry as duplicate and a failed condition as refused", async (scene) => {
   const { old, client, others } = await plainCluster(scene, ["n1", "n2", "n3"]);
   scene.streams.block(old.id, "user");

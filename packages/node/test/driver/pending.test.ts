@@ -81,6 +81,19 @@ test("PendingProposals: after leadership is lost, an undecided proposal times ou
   assert.equal(pending.size, 0);
 });
 
+test("PendingProposals: a committed term drops the proposals of earlier terms, and no others", () => {
+  const { pending, outcomes, propose } = proposals();
+  propose("earlier", 9, 2);
+  propose("same", 6, 3);
+  propose("later", 8, 4);
+  pending.onTermCommitted(3, "n1");
+  assert.deepEqual(
+    [...outcomes],
+    [["earlier", { kind: "notApplied", code: "proposalDropped", leaderId: "n1" }]],
+  );
+  assert.equal(pending.size, 2);
+});
+
 test("PendingProposals: a proposal never times out as long as the node remains leader", () => {
   const { pending, outcomes, propose } = proposals();
   propose("a", 4, 2);

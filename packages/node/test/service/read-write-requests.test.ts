@@ -287,7 +287,7 @@ test("ReadFreshness: after a partition, a follower's state counts as fresh only 
 test("ReadFreshness: a new leader starts a ReadIndex round to find out how stale its state may be", () => {
   const asked: ((isConfirmed: boolean) => void)[] = [];
   const freshness = createFreshness(new SimClock(), (done) => asked.push(done));
-  const leader = viewOf({ role: "leader", currentTerm: 2 });
+  const leader = viewOf({ role: "leader", leaderId: "n1", currentTerm: 2 });
   assert.equal(freshness.ageMs(leader, 5), UNKNOWN_AGE_MS);
   freshness.onStep(leader);
   assert.equal(asked.length, 1);
@@ -298,7 +298,7 @@ test("ReadFreshness: a new leader starts a ReadIndex round to find out how stale
 test("ReadFreshness: a leader's estimate of its staleness includes the time that it was paused", () => {
   const clock = new SimClock();
   const freshness = createFreshness(clock);
-  const leader = viewOf({ role: "leader", currentTerm: 2, confirmedRound: 1 });
+  const leader = viewOf({ role: "leader", leaderId: "n1", currentTerm: 2, confirmedRound: 1 });
   freshness.onStep(leader);
   assert.equal(freshness.ageMs(leader, 5), 300);
   clock.pass(5000);
