@@ -27,6 +27,7 @@ const RELEASE_COMMITS = {
   "11e7bc09": "11e7bc094e4c53196d00a1685405bc804b0443b0",
   e4499008: "e4499008e00e71029df0ccd7a1365c0be7b637b7",
   "1d50e1c7": "1d50e1c70e495b8c0cea2b561715b4a06e043f11",
+  e7590cb8: "e7590cb84eaae53f72395c61f0291cf179bd1dbe",
 } as const;
 
 export type Release = keyof typeof RELEASE_COMMITS;

@@ -27,6 +27,7 @@ const RELEASES = [
   },
   { release: "e4499008", held: 9, refusal: /run the new version: first upgrade n2, n3/u },
   { release: "1d50e1c7", held: 10, refusal: /run the new version: first upgrade n2, n3/u },
+  { release: "e7590cb8", held: 11, refusal: /run the new version: first upgrade n2, n3/u },
 ] as const;
 
 for (const { release, held, refusal } of RELEASES) {
