@@ -115,7 +115,7 @@ export async function* readLog(
     "what" in nextHeader ? lastMissingIndex : Math.min(lastMissingIndex, nextHeader.previousIndex);
   const wasNeverArchived = lastLostIndex <= reachedIndex;
   const what = wasNeverArchived
-    ? `the log entries ${reachedIndex + 1} to ${lastMissingIndex} were never archived, because the cluster had already dropped them`
+    ? `the log entries ${reachedIndex + 1} to ${lastMissingIndex} were never archived, because the cluster had already dropped them or had just gained a state machine`
     : `the segments with the log entries ${reachedIndex + 1} to ${lastLostIndex} are missing`;
   yield { name: inFolder(folder, "log"), what, index: reachedIndex, isGap: wasNeverArchived };
 }
