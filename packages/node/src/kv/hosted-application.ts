@@ -54,6 +54,8 @@ export class HostedApplication {
    * computed.
    */
   #cachedHash: string | null = null;
+  /** The {@link changeCount} at the last barrier. A leader holds commands until it has that hash. */
+  #changeCountAtBarrier = -1;
 
   constructor(application: AnyApplication, cost: ApplicationCost = new ApplicationCost()) {
     this.#costTracker = cost;
@@ -90,6 +92,7 @@ export class HostedApplication {
   /** Applies an entry that {@link accepts} has passed, and returns its reply. */
   applyEntry(entry: MachineEntry): Uint8Array | null {
     const machine = this.machine as LoggedMachine;
+    if (entry.step === "barrier") this.#changeCountAtBarrier = this.changeCount;
     if (entry.step === "barrier" || entry.step === "part") return machine.applyEntry(entry);
     this.#cachedHash = null;
     this.changeCount += 1;
@@ -262,6 +265,7 @@ export class HostedApplication {
    */
   hash(): string | null {
     if (this.hasHash) {
+      if (this.changeCount === this.#changeCountAtBarrier) this.#cachedHash ??= this.#computeHash();
       this.#cachedHash ??= this.#costTracker.hashWithinBudget("status", () => this.#computeHash());
     }
     return this.#cachedHash;
