@@ -34,7 +34,7 @@ function assertBadField(fields: readonly unknown[], field: string | null = null)
 
 /** The number of fields in each message when no default field is omitted. */
 const LENGTHS: Readonly<Record<string, number>> = {
-  Hello: 28,
+  Hello: 29,
   HelloRefused: 7,
   HistoryUpdate: 4,
   AppendEntries: 9,
@@ -101,6 +101,7 @@ function defaultsOf(type: string): readonly unknown[] {
         null,
         null,
         0,
+        false,
         false,
       ]
     : defaults;
