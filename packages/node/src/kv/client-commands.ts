@@ -230,6 +230,9 @@ export class ClientCommands {
   }
 
   #refuseIfStale(command: ApplicationChange): KvResult | null {
+    if (command.kind === "machine" && !hasFeature(this.#state, "loggedEffects")) {
+      return this.#refusalResult({ code: "notUpgraded" });
+    }
     return this.#application().accepts(command) ? null : this.#refusalResult(STALE_DRAFT);
   }
 
