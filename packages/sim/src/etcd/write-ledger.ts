@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { LeaseId, LogEntry, Operation, SessionOperation } from "@quorate/wire";
+import { onlyReads } from "@quorate/node/internal/api/etcd/services/kv/branches";
 import { decodeCommand } from "@quorate/node/internal/kv/commands/command-codec";
 import type {
   DecodedCommand,
@@ -139,6 +140,8 @@ export class WriteLedger {
     }
     const content = contentKey(command);
     const write = this.#writesByContent.get(content);
+    // A stuck member passes a read-only transaction to the leader. Its client checks it as a read.
+    if (write === undefined && command.kind === "txn" && onlyReads(command.transaction)) return;
     requireInvariant(write !== undefined, "Exactly Once", () => `no client has sent ${content}`);
     requireInvariant(
       write.logPosition === null,
