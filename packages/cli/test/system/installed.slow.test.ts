@@ -117,11 +117,11 @@ test("installed package: the launcher passes Node.js tuning flags to the daemon,
   assert.equal(flagsOf(installed.quorate), "\n");
 });
 
-test("installed package: has only runtime files and types, with no install scripts or dependencies", () => {
+test("installed package: has only runtime files, types and the manual, with no install scripts or dependencies", () => {
   const { home, files } = installed;
   const needless = /\.(?:map|tsbuildinfo|cc|cpp|c|h)$|(?<!\.d)\.ts$|test|win32/u;
   assert.deepEqual(
-    files.filter((file) => needless.test(file)),
+    files.filter((file) => needless.test(file) && !file.startsWith("docs/")),
     [],
   );
   const manifest = JSON.parse(readFileSync(join(home, "package.json"), "utf8")) as {
