@@ -1,4 +1,4 @@
-import { median, computeSpread } from "./report.ts";
+import { divideRounds, formatRatio, median } from "./report.ts";
 import type { Measurement } from "./run.ts";
 
 type Read = (measurement: Measurement) => number | undefined;
@@ -62,10 +62,9 @@ function formatRow(
 ): string[] {
   const values = systems.map((rounds) => rounds.map((round) => read(round) ?? Number.NaN));
   const [ours = [], ...others] = values;
-  const ratios = others.map((theirs) => {
-    const spread = computeSpread(theirs.map((value, round) => value / (ours[round] ?? Number.NaN)));
-    return `${spread.median.toFixed(2)} (${spread.min.toFixed(2)} to ${spread.max.toFixed(2)})`;
-  });
+  const ratios = others.map((theirs) =>
+    formatRatio(divideRounds(theirs.map((value, round) => [value, ours[round] ?? Number.NaN]))),
+  );
   return [title, ...values.map((rounds) => median(rounds).toFixed(2)), ...ratios];
 }
 

@@ -18,10 +18,10 @@ function measured(system: string, round: number, perSecond: number): Measurement
   return { system, workload: "put-1", round, figures, costs };
 }
 
-test("bench: the report compares two systems round by round, and shows the median of those ratios", () => {
-  // The machine was slow in the second round, for both.
+test("bench: the report shows the quotient of the medians that it prints", () => {
+  // The median of the rounds' own ratios would be 2.
   const ours = [measured("a", 1, 300), measured("a", 2, 60), measured("a", 3, 330)];
-  const theirs = [measured("b", 1, 100), measured("b", 2, 30), measured("b", 3, 110)];
+  const theirs = [measured("b", 1, 100), measured("b", 2, 30), measured("b", 3, 220)];
   const text = describe([...ours, ...theirs], ["a", "b"]);
   assert.match(text, /^put-1\n {2}a +300\/s \(60 to 330\) {2}p50 1\.0 ms/u);
   assert.match(text, /\n {2}a to b: 3\.00$/u);
@@ -59,7 +59,7 @@ test("bench: lower values count as better for idle CPU use and for failover time
       "| CPU of an idle cluster, share of a core | 3 % |  | 6 % |  | 2.00 (2.00 to 2.00) |",
       "| writes stop after the leader is killed | 40 ms |  | 30 ms |  | 0.75 (0.75 to 0.75) |",
       "",
-      "Each figure is the median of the rounds. So is a ratio, which can therefore differ from the quotient of its row. The range of the rounds follows it. Above 1, Quorate is better.",
+      "Each figure is the median of the rounds, and a ratio is the quotient of its row. The range of the rounds follows it. Above 1, Quorate is better.",
     ],
   );
 });

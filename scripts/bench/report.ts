@@ -3,13 +3,13 @@ import type { Measurement } from "./run.ts";
 import type { LoadFigures } from "./system.ts";
 
 /** The median of all rounds, with the smallest and the largest. */
-export interface Spread {
+interface Spread {
   readonly median: number;
   readonly min: number;
   readonly max: number;
 }
 
-export function computeSpread(values: readonly number[]): Spread {
+function computeSpread(values: readonly number[]): Spread {
   const sorted = values.toSorted((a, b) => a - b);
   const quantile = (part: number): number =>
     sorted[Math.floor((sorted.length - 1) * part)] ?? Number.NaN;
@@ -38,7 +38,7 @@ export function describe(measured: readonly Measurement[], systems: readonly str
           .filter((other) => present.includes(other) && present.includes(first))
           .map(
             (other) =>
-              `  ${first} to ${other}: ${computeRatio(resultsFor(first), resultsFor(other)).median.toFixed(2)}`,
+              `  ${first} to ${other}: ${computeRatio(resultsFor(first), resultsFor(other)).quotient.toFixed(2)}`,
           ),
       ];
     })
@@ -110,19 +110,33 @@ export function computeScore({ workload, figures, costs }: Measurement): Score {
   return { value: busyUs / 10_000, unit: " %" };
 }
 
-/**
- * Above 1 if `ours` is better. Computed per round, because within a round both ran under the same
- * machine conditions.
- */
-export function computeRatio(ours: readonly Measurement[], theirs: readonly Measurement[]): Spread {
-  const ratios = ours.flatMap((one) => {
+/** The quotient of two medians, and the range of the rounds' own quotients. */
+interface Ratio {
+  readonly quotient: number;
+  readonly min: number;
+  readonly max: number;
+}
+
+/** Each pair is a dividend and a divisor from one round, and so from the same machine conditions. */
+export function divideRounds(pairs: readonly (readonly [number, number])[]): Ratio {
+  const { min, max } = computeSpread(pairs.map(([a, b]) => a / b));
+  return { quotient: median(pairs.map(([a]) => a)) / median(pairs.map(([, b]) => b)), min, max };
+}
+
+export function formatRatio({ quotient, min, max }: Ratio): string {
+  return `${quotient.toFixed(2)} (${min.toFixed(2)} to ${max.toFixed(2)})`;
+}
+
+/** Above 1 if `ours` is better. */
+export function computeRatio(ours: readonly Measurement[], theirs: readonly Measurement[]): Ratio {
+  const pairs = ours.flatMap((one): [number, number][] => {
     const other = theirs.find(({ round }) => round === one.round);
     if (other === undefined) return [];
     const { value, unit } = computeScore(one);
-    const ratio = value / computeScore(other).value;
-    return [unit === "/s" ? ratio : 1 / ratio];
+    const otherValue = computeScore(other).value;
+    return [unit === "/s" ? [value, otherValue] : [otherValue, value]];
   });
-  return computeSpread(ratios);
+  return divideRounds(pairs);
 }
 
 function formatSystemResults(measured: readonly Measurement[]): string {

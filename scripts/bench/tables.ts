@@ -1,9 +1,9 @@
-import { median, computeRatio, computeScore } from "./report.ts";
+import { median, computeRatio, computeScore, formatRatio } from "./report.ts";
 import type { Measurement } from "./run.ts";
 import { WORKLOADS } from "./workloads.ts";
 
 const LEGEND =
-  "Each figure is the median of the rounds. So is a ratio, which can therefore differ from the " +
+  "Each figure is the median of the rounds, and a ratio is the " +
   "quotient of its row. The range of the rounds follows it. Above 1, Quorate is better.";
 
 /**
@@ -32,7 +32,7 @@ function formatTable(
       measured.filter((one) => one.workload === name && one.system === system);
     const [own, other] = [resultsFor(ours), resultsFor(theirs)];
     if (own.length === 0 || other.length === 0) return [];
-    const ratios = compared.map((system) => formatRatio(resultsFor(system), other));
+    const ratios = compared.map((system) => formatRatio(computeRatio(resultsFor(system), other)));
     return [
       [title, formatScore(own), formatP99(own), formatScore(other), formatP99(other), ...ratios],
     ];
@@ -42,11 +42,6 @@ function formatTable(
   return [["workload", ...headings], ["---", ...headings.map(() => "--:")], ...rows]
     .map((cells) => `| ${cells.join(" | ")} |`)
     .join("\n");
-}
-
-function formatRatio(own: readonly Measurement[], other: readonly Measurement[]): string {
-  const { median: middle, min, max } = computeRatio(own, other);
-  return `${middle.toFixed(2)} (${min.toFixed(2)} to ${max.toFixed(2)})`;
 }
 
 /** Empty for a workload whose score is not a throughput. */
