@@ -44,13 +44,14 @@ for (const { release, held, refusal } of RELEASES) {
       const shop = await site.addUser("shop");
       await using client = new ReleasedClient(shop);
       await using newClient = new QuorateClient(shop);
-      const writer = new Writer(client, newClient);
-      const restart = async (node: Daemon, program: string): Promise<void> => {
-        assert.equal(await node.terminate("SIGTERM"), 0);
-        node.launch({ program });
-        await site.succeed("status", "--wait", "healthy");
-        await writer.advance();
-      };
+      const writer = new Writer(async (count) => {
+        const [key, value] = [PREFIX + count, String(count)];
+        const sender = count % 3 === 2 ? newClient : client;
+        if (count % 3 === 0) await sender.put(key, value);
+        // A retry that was applied again would find the key.
+        else assert.ok((await sender.putIfAbsent(key, value)).succeeded, key);
+      });
+      const restart = (node: Daemon, program: string) => site.restart(node, program, writer);
 
       await restart(n1, QUORATED);
       await site.shows(
@@ -94,9 +95,7 @@ for (const { release, held, refusal } of RELEASES) {
       await site.succeed("finish-upgrade", "-y");
       const again = JSON.parse(await site.succeed("finish-upgrade", "-o", "json"));
       assert.deepEqual([again.isChanged, again.format], [false, 12]);
-      await until("format 12 on every node", async () =>
-        (await site.statuses()).every(({ format }) => format === 12),
-      );
+      await site.untilFormat(12);
       await site.shows(/^(?![^]*(?:Mixed|Unfinished))/u);
 
       await writer.advance();
@@ -115,6 +114,62 @@ for (const { release, held, refusal } of RELEASES) {
   );
 }
 
+testWithRelease(
+  "e7590cb8",
+  "a typed application under load is upgraded, rolled back, upgraded again and moved to effects",
+  async (t, released) => {
+    const app = join(temporaryFolder(t), "tickets.mjs");
+    const writeModule = (library: string, define = "defineApplication"): void =>
+      writeFileSync(
+        app,
+        `import { ${define} } from ${JSON.stringify(library)};
+        export default ${define}({ tickets: new Map() })
+          .command("take", Number, ({ tickets }, owner) => tickets.set(tickets.size, { owner }).size)
+          .query("owners", ({ tickets }) => [...tickets.values()].map(({ owner }) => owner));`,
+      );
+    const [oldLibrary, newLibrary] = [
+      released.clientModule,
+      import.meta.resolve("@quorate/client/lib"),
+    ];
+    writeModule(oldLibrary);
+    const site = await Site.start(t, released.quorated, [`--app=${app}`]);
+    await site.succeed("init");
+    await site.untilFormat(11);
+    const { QuorateClient: ReleasedClient } = await releasedLibrary(released);
+    await using oldClient = new ReleasedClient(site.adminOptions());
+    await using newClient = new QuorateClient(site.adminOptions());
+    const writer = new Writer(async (count) => {
+      const client = count % 2 === 0 ? oldClient : newClient;
+      // A lost or repeated command would shift every later ticket.
+      assert.equal(await client.application().apply("take", count), count + 1);
+    });
+    const rollOut = async (program: string, library: string, define?: string): Promise<void> => {
+      writeModule(library, define);
+      for (const node of site.nodes) await site.restart(node, program, writer);
+      await site.untilSnapshots();
+      await site.assertSameState(writer);
+    };
+
+    await rollOut(QUORATED, newLibrary);
+    await site.shows(/format 11 is held/u);
+    await rollOut(released.quorated, oldLibrary);
+    // A bundled module keeps its old library when the daemon is upgraded.
+    await rollOut(QUORATED, oldLibrary);
+    await site.succeed("finish-upgrade", "-y");
+    await rollOut(QUORATED, newLibrary, "defineStateMachine");
+    await site.shows(/The state machine logs effects/u);
+    await writer.advance();
+
+    const owners = Array.from({ length: await writer.stop() }, (_, count) => count);
+    for (const { address: endpoint } of site.nodes) {
+      assert.deepEqual(
+        await oldClient.application().query("owners", undefined, { endpoint }),
+        owners,
+      );
+    }
+  },
+);
+
 /** Three nodes with the settings that `quorate new` writes. They stay the same across versions. */
 class Site {
   readonly folder: string;
@@ -125,7 +180,7 @@ class Site {
     this.nodes = nodes;
   }
 
-  static async start(t: TestContext, program: string): Promise<Site> {
+  static async start(t: TestContext, program: string, moreFlags: string[] = []): Promise<Site> {
     const nodes: Daemon[] = [];
     // The hooks run in their order, so the folder is removed after the processes in it have ended.
     t.after(async () => {
@@ -134,7 +189,12 @@ class Site {
     });
     const folder = temporaryFolder(t);
     const config = join(folder, "quorate.json");
-    const flags = [`--config=${config}`, "--snapshot-log-bytes=4096", "--trailing-entries=10"];
+    const flags = [
+      `--config=${config}`,
+      "--snapshot-log-bytes=4096",
+      "--trailing-entries=10",
+      ...moreFlags,
+    ];
     for (const [at, port] of (await freePorts(3)).entries()) {
       const id = `n${at + 1}`;
       const files = { dataDirectory: join(folder, id), logFile: join(folder, `${id}.log`) };
@@ -219,14 +279,32 @@ class Site {
     );
   }
 
+  async untilFormat(wanted: number): Promise<void> {
+    await this.succeed("status", "--wait", "healthy");
+    await until(`format ${wanted} on every node`, async () =>
+      (await this.statuses()).every(({ format }) => format === wanted),
+    );
+  }
+
+  async restart(node: Daemon, program: string, writer: Writer): Promise<void> {
+    assert.equal(await node.terminate("SIGTERM"), 0);
+    node.launch({ program });
+    await this.succeed("status", "--wait", "healthy");
+    await writer.advance();
+  }
+
   #admin(): QuorateClient {
+    return new QuorateClient(this.adminOptions());
+  }
+
+  adminOptions() {
     const endpoints = this.nodes.map(({ address }) => address);
     const credentials = join(this.folder, "key");
-    return new QuorateClient({ endpoints, credentials, timeoutMs: GENEROUS_MS });
+    return { endpoints, credentials, timeoutMs: GENEROUS_MS };
   }
 }
 
-/** Writes new keys, by puts and by both clients' conditional writes, until one fails or a client is closed. */
+/** Calls `write` with 0, 1, 2 and so on, until it fails, as it does when its client is closed. */
 class Writer {
   isPaused = false;
   #count = 0;
@@ -234,8 +312,8 @@ class Writer {
   #hasFailed = false;
   readonly #running: Promise<void>;
 
-  constructor(released: QuorateClient, current: QuorateClient) {
-    this.#running = this.#write(released, current);
+  constructor(write: (count: number) => Promise<void>) {
+    this.#running = this.#write(write);
     this.#running.catch(() => (this.#hasFailed = true));
   }
 
@@ -253,14 +331,10 @@ class Writer {
     return this.#count;
   }
 
-  async #write(released: QuorateClient, current: QuorateClient): Promise<void> {
+  async #write(write: (count: number) => Promise<void>): Promise<void> {
     while (!this.#isStopped) {
       if (!this.isPaused) {
-        const [key, value] = [PREFIX + this.#count, String(this.#count)];
-        const client = this.#count % 3 === 2 ? current : released;
-        if (this.#count % 3 === 0) await client.put(key, value);
-        // A retry that was applied again would find the key.
-        else assert.ok((await client.putIfAbsent(key, value)).succeeded, key);
+        await write(this.#count);
         this.#count += 1;
       }
       await pause(WRITE_EVERY_MS);
