@@ -110,8 +110,8 @@ export interface NodeSnapshot {
   readonly commitIndex: number;
   readonly membership: Membership;
   /**
-   * The terms of the node's latest entries. Absent if the node's trace cannot be replayed to
-   * reconstruct its log.
+   * The terms of the node's latest entries. Absent or empty if the node's trace cannot be replayed
+   * to reconstruct its log.
    */
   readonly logTail?: NodeStatus["logTail"];
 }

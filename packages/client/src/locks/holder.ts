@@ -246,7 +246,8 @@ function isOutageError(error: unknown, lease: HolderLease | null): error is Requ
 
 /**
  * Builds the error for an acquisition that ran out of time. The error keeps the code of `cause`, so
- * that the caller can distinguish an unreachable cluster from a lock that was never released.
+ * that the caller can distinguish an unreachable cluster from a lock that was never released. Only
+ * `leaseNotFound` becomes `timeout`.
  */
 function acquireTimeoutError(options: AcquireOptions, cause?: RequestError): RequestError {
   const timeoutMessage = `${describeAcquireTarget(options)} was not acquired within ${options.limits.timeoutMs} ms`;

@@ -262,9 +262,8 @@ export class ArchiveReplay {
 
 function applyTo(store: KvStateMachine, entry: LogEntry): ReturnType<KvStateMachine["apply"]> {
   const level = upgradeLevelOf(entry.data);
-  // An upgrade command moves the store to a newer data format, whose version is `level`. Refuse a
-  // version that this release does not support, because the store would silently skip the commands
-  // that it does not know.
+  // An upgrade command moves the store to a newer `level`. Refuse a level that this release does
+  // not support, because the store would silently skip the commands that it does not know.
   if (level > NEWEST_LEVEL) {
     throw damagedError(
       `it enables data format ${formatNumberOfLevel(level)}, which needs a newer version of Quorate`,

@@ -96,7 +96,7 @@ export class ClientCommands {
   }
 
   /**
-   * Looks up a principal's rights. Returns null until the store is upgraded to version 5 of its
+   * Looks up a principal's rights. Returns null until the store is upgraded to version 6 of its
    * data format, because older snapshot formats cannot record who owns a session or lease. With
    * null rights, new sessions and leases get no owner.
    */

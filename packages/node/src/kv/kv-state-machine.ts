@@ -199,7 +199,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     const { end: changesEndBefore } = state.versions.changes;
     const result = this.#applyCommand(entry);
     assert(!state.isStaging, "an entry has not made the writes that were staged for it");
-    // The store level is the version of the data format. Level 1, that of release 0.1, keeps only
+    // Store level 1, that of release 0.1, keeps only
     // the newest values.
     if (!hasFeature(state, "mvcc") && state.revision > revisionBefore) {
       state.versions.compact(state.revision);

@@ -54,8 +54,7 @@ const ENTRIES_PER_RETENTION_SAMPLE = 64;
  * A periodic `maintain` command expires leases, compacts history, and has the members compare their
  * state hashes. Leases expire by the cluster clock: the time that leaders stamp on their commands.
  *
- * An `upgrade` command raises the store's `level` (its data format version) to the highest that all
- * members support.
+ * An `upgrade` command raises the store's `level` to the highest that all members support.
  */
 export class Housekeeper implements DriverObserver<KvResult> {
   readonly #node: Dependencies;

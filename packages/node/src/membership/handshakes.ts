@@ -49,7 +49,7 @@ interface HandshakeCallbacks {
 interface Dependencies extends Replica {
   /** Knows the members' addresses. */
   readonly roster: Roster;
-  /** Knows which data format version (`level`) peers must support. */
+  /** Knows which store level peers must support. */
   readonly upgradeGuard: UpgradeGuard;
   /**
    * Keeps the data format at its current version until an operator finishes the upgrade. Members

@@ -33,7 +33,7 @@ import type { Replica } from "./replica.ts";
  * Do not add to this list. Released versions refuse a hello with more than 16 capabilities, and
  * some connections append `bulk` and `tls` to these 14. Announce new features through the hello's
  * two version numbers instead. For a new type of request, raise `REQUEST_LEVEL`. For a new log
- * command, raise `NEWEST_LEVEL`, the newest supported data format version.
+ * command, raise `NEWEST_LEVEL`, the newest supported store level.
  */
 const CAPABILITIES: readonly string[] & { readonly length: 14 } = [
   ORIGIN_CAPABILITY,

@@ -34,8 +34,8 @@ export interface NodeDirectory extends Storage {
    */
   rememberPeer(id: NodeId, peerBoot: PeerBoot, done: () => void): void;
   /**
-   * Records that the directory needs data format version `level` (called the store level). From now
-   * on, releases that do not support that version refuse to open the directory.
+   * Records that the directory needs store level `level`. From now on, releases that do not support
+   * that level refuse to open the directory.
    */
   requireStoreLevel(level: number): void;
   /** The highest level that was ever passed to `requireStoreLevel`. */

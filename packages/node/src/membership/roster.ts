@@ -14,8 +14,7 @@ import type { LiveView } from "../raft/index.ts";
 import type { Replica } from "./replica.ts";
 
 /**
- * The highest store level that each member supports, or null for a disconnected member. A store
- * level is a version of the data format.
+ * The highest store level that each member supports, or null for a disconnected member.
  */
 export type MemberLevels = ReadonlyMap<NodeId, number | null>;
 

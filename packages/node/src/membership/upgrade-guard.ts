@@ -7,8 +7,8 @@ import type { NodeEnvironment } from "./replica.ts";
 
 /**
  * Keeps an `upgrade` entry, even an uncommitted one, away from peers whose release is too old for
- * it. Such an entry raises the store's level (its data format version). An old release would apply
- * it as a no-op, and so diverge from the nodes that do upgrade.
+ * it. Such an entry raises the store's level. An old release would apply it as a no-op, and so
+ * diverge from the nodes that do upgrade.
  */
 export class UpgradeGuard {
   readonly #node: NodeEnvironment;

@@ -8,7 +8,7 @@ import type { Roster } from "./roster.ts";
 /**
  * An {@link UpgradeHold} blocks automatic upgrades of the data format. The hold is saved in the
  * data directory's table of peers, as a row for a fake peer with this id. That row's `bootNumber`
- * field is reused to store the blocked format version. No real node can have this id, so earlier
+ * field is reused to store the blocked store level. No real node can have this id, so earlier
  * releases ignore the row.
  */
 const HOLD_FAKE_PEER_ID = "(hold)";
@@ -18,9 +18,9 @@ interface Dependencies extends NodeEnvironment {
 }
 
 /**
- * A store's `level` is the version of its data format. The level normally rises automatically once
- * every member supports a newer one. An upgrade hold blocks that until an operator runs `quorate
- * finish-upgrade`, so that nodes can still be downgraded (design decision 45).
+ * The store level normally rises automatically once every member supports a newer one. An upgrade
+ * hold blocks that until an operator runs `quorate finish-upgrade`, so that nodes can still be
+ * downgraded (design decision 45).
  *
  * The hold cannot be a log entry, because the previous release must be able to apply the whole log.
  * Instead, members announce the hold in their `Hello` handshakes, and each member saves it to disk.

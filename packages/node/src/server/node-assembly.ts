@@ -553,7 +553,7 @@ export class NodeAssembly implements ServiceDependencies {
 
   /**
    * Prevents releases that are too old for the store's data format from opening the directory or
-   * receiving the log. `store.level` is the version of that format.
+   * receiving the log.
    */
   #enforceStoreLevel(): void {
     this.directory.requireStoreLevel(this.store.level);

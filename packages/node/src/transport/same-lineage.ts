@@ -43,8 +43,8 @@ export interface OwnLog {
   /** False if corruption has destroyed log entries, until the leader has sent those entries again. */
   readonly hasIntactLog: boolean;
   /**
-   * The store's data format version, which determines the commands that its log may contain. Absent
-   * if it is below 3.
+   * The store level, which determines the commands that its log may contain. Absent if it is below
+   * 3.
    */
   readonly level?: number;
 }
@@ -74,8 +74,8 @@ export function checkLineage(
 }
 
 /**
- * Rejects a peer whose release does not support the store's data format version (`level`). That
- * peer would skip commands in the log, and diverge.
+ * Rejects a peer whose release does not support the store level. That peer would skip commands in
+ * the log, and diverge.
  */
 function checkVersion(
   { nodeId, level = 1 }: Pick<OwnLog, "nodeId" | "level">,

@@ -112,7 +112,7 @@ test("large deletes: a conditional range delete runs in bounded steps, and appea
   assert.equal(restarted.changes.end - restarted.changes.placeOf(revision + 1), KEYS + 2);
 });
 
-test("deleting a very large range requires store format version 7 or later", () => {
+test("deleting a very large range requires store level 7 or later", () => {
   const store = new Store(6).load(times(20_001, (at) => put(keyAt("k", at))));
   assert.equal(outcomeOf(store.txn(unconditional(remove(ALL)))), "tooLarge");
   const compares = { ...unconditional(), compare: times(5, () => ALL_EXIST) };

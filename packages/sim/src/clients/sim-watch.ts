@@ -55,8 +55,8 @@ export class SimWatch implements WatchSink {
 
   #open(request: WatchRequest): void {
     const { hub, machine } = this.#node;
-    // As in the daemon, watches need old values. The store keeps those only once its `level`, the
-    // version of its data format, is at least 2.
+    // As in the daemon, watches need old values. The store keeps those only once its `level` is at
+    // least 2.
     if (!this.#isOpen || machine.level < 2) return;
     this.#watcher = hub.open(request, this);
     if (this.#watcher === null) this.onCompacted(machine.compactRevision);

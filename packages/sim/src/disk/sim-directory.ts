@@ -67,7 +67,7 @@ export class SimDirectory implements NodeDirectory {
     });
   }
 
-  /** The store level (data format version) that a release must support to open this directory. */
+  /** The store level that a release must support to open this directory. */
   get requiredLevel(): number {
     return this.#options.identity.requiredStoreLevel;
   }

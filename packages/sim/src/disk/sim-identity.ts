@@ -14,7 +14,7 @@ export function incarnationOf(id: NodeId): string {
  */
 export class SimIdentity {
   readonly incarnation: string;
-  /** The store level (data format version) that a release must support to open the directory. */
+  /** The store level that a release must support to open the directory. */
   requiredStoreLevel = 1;
   readonly #node: NodeId;
   #bootNumber = 0;

@@ -1,4 +1,4 @@
-/* Parses protobuf as etcd 3.5 and 3.6 do, and rejects the same inputs with the same error messages. */
+/* Parses protobuf as etcd 3.5 and 3.6 do, and rejects the same inputs. Some error texts differ. */
 
 /** What the reader needs to know about a field. */
 export interface WireField {

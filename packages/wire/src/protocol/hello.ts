@@ -39,10 +39,10 @@ export const SHARED_ENTRIES_CAPABILITY = "shared-entries";
 export const SHARED_EVENTS_CAPABILITY = "shared-events";
 
 /**
- * Capability of a node that supports store level 3, meaning version 3 of the store's data format.
- * Level 3 adds random session ids, and epochs. An epoch is one leader's time in office. Each epoch
- * has a random id, so comparing epochs reveals diverged histories. A client announces this
- * capability if it wants to receive the epochs.
+ * Capability of a node that supports store level 3 (data format 4). Level 3 adds random session
+ * ids, and epochs. An epoch is one leader's time in office. Each epoch has a random id, so
+ * comparing epochs reveals diverged histories. A client announces this capability if it wants to
+ * receive the epochs.
  */
 export const HISTORY_CAPABILITY = "history";
 

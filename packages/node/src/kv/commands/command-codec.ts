@@ -34,7 +34,7 @@ import { decodeVersion3, encodeVersion3, STORE_COMMAND_KINDS } from "./store-com
 import { decodeTimed, TIMED_VERSION, withTime } from "./time-codec.ts";
 
 /*
- * Command layouts. Integers are big-endian and below 2^53. "Store level" = data format version.
+ * Command layouts. Integers are big-endian and below 2^53.
  *
  *   version 1  u8 version | u8 kind (put, delete) | u16 key length | key | value (put only)
  *   version 2  u8 version | u8 kind | u8 flags | u64 cluster time in ms
@@ -90,8 +90,8 @@ function encodeWithPrincipals(
 }
 
 /**
- * Like {@link encodeCommand}, but omits the principal and the wall-clock time. Data format versions
- * (store levels) below 5 support neither.
+ * Like {@link encodeCommand}, but omits the principal and the wall-clock time. Store levels
+ * below 5 support neither.
  */
 export function encodeAnonymous(
   command: KvCommand,

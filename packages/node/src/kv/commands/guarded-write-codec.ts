@@ -4,7 +4,7 @@ import { leaseIdOf, leaseWords } from "../primitives/lease-id.ts";
 
 /*
  * A guarded write is the compact encoding of a compare-and-swap on one key, used from store level
- * (data format version) 10 on. It is the body of a txn whose header has FLAG_GUARDED:
+ * 10 on. It is the body of a txn whose header has FLAG_GUARDED:
  *
  * u16 flags | u16 key length | u64 operand | lease id or 0 | key | value
  *

@@ -34,7 +34,7 @@ export interface TransactionChange {
 
 /**
  * A change that can be batched with others in one log entry. Transactions can be batched only at
- * store level 4 or higher. The store level is the version of the cluster's data format.
+ * store level 4 or higher.
  */
 export type BatchableChange = (KeyChange | TransactionChange) & CommandEnvelope;
 

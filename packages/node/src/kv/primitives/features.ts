@@ -1,7 +1,9 @@
 /**
- * The store level is the cluster's data format version, and determines which commands the store
- * accepts. Once every member supports a newer level, a log entry switches the cluster to that
- * level, unless an operator has put the upgrade on hold. The level never decreases.
+ * The store level determines which commands the store accepts. Operators see it as the data format,
+ * whose number is one higher.
+ *
+ * Once every member supports a newer level, a log entry switches the cluster to that level, unless
+ * an operator has put the upgrade on hold. The level never decreases.
  */
 export type StoreLevel = 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11;
 

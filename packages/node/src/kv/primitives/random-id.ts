@@ -1,8 +1,8 @@
 import type { Random } from "../../ports/random.ts";
 
 /**
- * Random ids start above any possible log index. Before version 3 of the store's data format, a
- * session's id was a log index, and random ids must not collide with those.
+ * Random ids start above any possible log index. Before store level 3, a session's id was a log
+ * index, and random ids must not collide with those.
  */
 const RANDOM_ID_MIN = 2 ** 52;
 /** The range of one random draw. An id's 52 random bits are drawn as two halves of 26. */

@@ -415,8 +415,7 @@ function readSingleVersion(reader: RecordReader): SingleVersion {
 }
 
 /**
- * Reads the start of a snapshot, and returns its store level: the version of the cluster's data
- * format.
+ * Reads the start of a snapshot, and returns its store level.
  */
 function readStoreLevel(view: DataView): StoreLevel {
   if (view.getUint32(0) !== MAGIC) {

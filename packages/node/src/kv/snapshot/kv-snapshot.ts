@@ -63,8 +63,7 @@ const FIRST_KEY: Uint8Array = new Uint8Array(1);
  * the keys in order and skips newer versions. Sessions are mutable. If a session is about to change
  * before it is written, the snapshot saves a copy of its old state.
  *
- * The snapshot's contents depend on the store's level, which is the version number of its data
- * format.
+ * The snapshot's contents depend on the store's level.
  */
 export class KvSnapshot implements StateSnapshot {
   readonly #state: KvState;

@@ -44,7 +44,7 @@ export class KvState {
   readonly leases: LeaseTable = new LeaseTable(this.hash);
   /** Tells a long computation when to yield to the event loop. */
   readonly pacer: Pacer = new Pacer(this.versions);
-  /** The cluster's data format version, which determines the features that the store supports. */
+  /** The store level, which determines the features that the store supports. */
   level: StoreLevel = 1;
   /**
    * The number of commands that have changed a key, plus one if {@link markEtcdApi} moved the empty

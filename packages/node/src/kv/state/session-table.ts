@@ -41,8 +41,8 @@ const TRIM_ABOVE_SESSION_COUNT = 1000;
 /** A client's session in the replicated state. */
 export interface Session {
   /**
-   * A random number. Before data format version 3 (`level` < 3), it is instead the index of the log
-   * entry that opened the session.
+   * A random number. Before data format 4 (`level` < 3), it is instead the index of the log entry
+   * that opened the session.
    */
   readonly id: number;
   readonly owner: OwnerId;

@@ -1,9 +1,9 @@
 /*
- * At version 2 of its data format, the store uses this estimate to refuse large transactions. The
- * estimate can be too low, because it miscounts sorted and keys-only reads, and ignores the
- * previous values of puts. It can also be too high, because it charges every read for everything
- * the transaction writes. Do not fix it: all members at that version, and every replay of their
- * logs, must refuse exactly the same transactions.
+ * At level 2, the store uses this estimate to refuse large transactions. The estimate can be too
+ * low, because it miscounts sorted and keys-only reads, and ignores the previous values of puts. It
+ * can also be too high, because it charges every read for everything the transaction writes. Do not
+ * fix it: all members at that version, and every replay of their logs, must refuse exactly the same
+ * transactions.
  */
 import type { Operation } from "@quorate/wire";
 import type { Steps } from "../../ports/work.ts";

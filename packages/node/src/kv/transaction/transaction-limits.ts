@@ -7,7 +7,7 @@ import { isLongTransaction } from "./transaction-size.ts";
 /**
  * Limits on the cost of a transaction. Exceeding a limit changes the transaction's result, so all
  * members must use the same limits, whatever their release. Limits therefore change only with the
- * store level (the cluster's data format version).
+ * store level.
  */
 export interface CostLimits {
   /**

@@ -39,8 +39,7 @@ export interface TransactionOutcome {
   readonly hasChanged: boolean;
   /**
    * The transaction's reply, or null if the reply would not fit into one network frame. Null occurs
-   * only at store level 2, that is, version 2 of the store's data format. Later levels refuse such
-   * a transaction.
+   * only at store level 2. Later levels refuse such a transaction.
    */
   readonly answer: TransactionAnswer | null;
 }

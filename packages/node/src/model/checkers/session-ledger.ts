@@ -132,8 +132,7 @@ export class SessionLedger {
   }
 
   /**
-   * Index of the entry that opened a session. Before version 3 of the store's data format, a
-   * session's id was that index.
+   * Index of the entry that opened a session. Before store level 3, a session's id was that index.
    */
   openedAtIndex(sessionId: number): LogIndex {
     return this.#openingIndexBySession.get(sessionId) ?? sessionId;

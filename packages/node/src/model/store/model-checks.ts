@@ -7,8 +7,7 @@ import { isKeyInRange, toByteText } from "./model-store.ts";
 const OPERATIONS_MAX = 128;
 const DEPTH_MAX = 128;
 /**
- * Replaces `OPERATIONS_MAX` as the limit on a transaction's operations in data format version 7 and
- * later.
+ * Replaces `OPERATIONS_MAX` as the limit on a transaction's operations in data format 8 and later.
  */
 export const LARGE_TXN_OPERATIONS_MAX = 10_000;
 const KEY_MAX_BYTES = 4096;

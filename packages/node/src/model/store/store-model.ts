@@ -63,7 +63,7 @@ export class StoreModel {
   readonly #states = new Map<number, ModelState>();
   #lastIndex = 0;
   /**
-   * The version of the store's data format. An `upgrade` command raises it, which enables newer
+   * The store level. An `upgrade` command raises it, which enables newer
    * features:
    * - 2: transactions, leases and old revisions.
    * - 6: the `markEtcdApi` command.
@@ -172,7 +172,7 @@ export class StoreModel {
       command === null || command.kind === "invalid"
         ? null
         : this.#applyCommand(entry, command, takesEffect);
-    // With format version 1 (release 0.1), the store keeps only the latest values.
+    // At store level 1 (release 0.1), the store keeps only the latest values.
     if (this.#formatVersion === 1 && this.revision > revision) {
       this.#compactRevision = this.revision;
     }

@@ -111,10 +111,9 @@ export class AccessRequests {
   /**
    * Returns why this node cannot propose the changes now, or null if it can.
    *
-   * The version of the store's data format (its `level`) may be too old for access control.
-   * `upgradeHold.expectedLevel` is the version to which the cluster will upgrade automatically. If
-   * that version supports access control, the client is told to retry. Otherwise an operator must
-   * upgrade the cluster.
+   * The store level may be too low for access control. `upgradeHold.expectedLevel` is the level to
+   * which the cluster will upgrade automatically. If that version supports access control, the
+   * client is told to retry. Otherwise an operator must upgrade the cluster.
    */
   #checkCanChange(changes: readonly AccessChange[]): Refusal | null {
     const { driver, store, upgradeHold, disk } = this.#node;

@@ -1,6 +1,6 @@
 /*
- * The size limits that apply until the store level (data format version) reaches 6. A member that
- * supports only lower levels cannot read a larger value or entry.
+ * The size limits that apply until the store level reaches 6. A member that supports only lower
+ * levels cannot read a larger value or entry.
  */
 import type { ClientRequest } from "@quorate/wire";
 import type { Refusal } from "../refusal.ts";

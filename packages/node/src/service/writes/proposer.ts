@@ -41,10 +41,9 @@ export class Proposer {
    * the command is too large for a log entry, returns a refusal and never calls `done`. Only a
    * transaction or an application's command can be that large.
    *
-   * The encoding depends on the version of the store's data format, `store.level`. Each version
-   * adds named features, which `hasFeature` checks. `principal` is the user who sent the command.
-   * It is encoded only from version 5 on, because an older member would skip an entry that names a
-   * user.
+   * The encoding depends on `store.level`. Each level adds named features, which `hasFeature`
+   * checks. `principal` is the user who sent the command. It is encoded only from level 5 on,
+   * because an older member would skip an entry that names a user.
    */
   propose(
     command: Command,
