@@ -41,15 +41,6 @@ export class CopyCheck {
     return this.#acknowledgements.get(id);
   }
 
-  /**
-   * Whether the sender of a hello (the handshake message) has lost data. `standing` holds the
-   * sender's current term, vote and log position. Data was lost if these are behind what the sender
-   * acknowledged earlier.
-   */
-  showsDataLoss({ from, standing }: Hello): boolean {
-    return standing !== undefined && describeLoss(this.acknowledgedBy(from), standing) !== null;
-  }
-
   onMessage(from: NodeId, message: RaftMessage): void {
     this.#acknowledgements.recordMessage(from, message, this.#node.driver.live);
     if (this.#onProbation.size > 0 && this.#onProbation.delete(from)) {
