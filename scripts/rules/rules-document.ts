@@ -1,5 +1,5 @@
 import { glob, readFile, writeFile } from "node:fs/promises";
-import { basename, join, relative } from "node:path";
+import { join, relative } from "node:path";
 import type { TestRef } from "./rule-tests.ts";
 import { readRuleTests } from "./rule-tests.ts";
 
@@ -19,11 +19,14 @@ interface UpdatedDocument {
   readonly faults: readonly string[];
 }
 
-/** Lists each item's tests below it, and updates its links to the code that enforces it. */
+/**
+ * Lists each item's tests below it, and checks its links against `sources`, the text of each file by
+ * path. A broken link is left to the author, because the same name elsewhere may be unrelated code.
+ */
 export function updateDocument(
   document: string,
   tests: ReadonlyMap<string, readonly TestRef[]>,
-  locateSymbol: (symbol: string, file: string) => string | null,
+  sources: ReadonlyMap<string, string>,
 ): UpdatedDocument {
   const faults: string[] = [];
   const names = new Set<string>();
@@ -40,12 +43,13 @@ export function updateDocument(
     if (rule !== undefined && !/- (?:Kept by|Not yet:) /u.test(plain)) {
       faults.push(`nothing keeps ${name}`);
     }
-    const linked = plain.replace(SYMBOL, (link, symbol: string, target: string) => {
-      const file = locateSymbol(symbol, join(FOLDER, target));
-      if (file === null) faults.push(`${name}: where is ${symbol}?`);
-      return file === null ? link : `[\`${symbol}\`](${relative(FOLDER, file)})`;
-    });
-    return `${linked}${testLines(itemTests, rule === undefined ? 2 : rule.length + 2)}`;
+    for (const [, symbol = "", target = ""] of plain.matchAll(SYMBOL)) {
+      const file = join(FOLDER, target);
+      if (!declares(sources.get(file) ?? "", symbol)) {
+        faults.push(`${name}: ${file} does not declare ${symbol}; correct the link by hand`);
+      }
+    }
+    return `${plain}${testLines(itemTests, rule === undefined ? 2 : rule.length + 2)}`;
   });
   for (const [name, [test]] of tests) {
     if (!names.has(name)) faults.push(`${test?.file ?? ""}: there is no rule ${name}`);
@@ -88,20 +92,13 @@ async function readSources(): Promise<ReadonlyMap<string, string>> {
 async function regenerate(): Promise<{ readonly document: string } & UpdatedDocument> {
   const document = await readFile(DOCUMENT, "utf8");
   const sources = await readSources();
-  const locateSymbol = (symbol: string, file: string): string | null => {
-    if (declares(sources.get(file) ?? "", symbol)) return file;
-    const found = [...sources].filter(([, source]) => declares(source, symbol));
-    const [[moved] = [null]] = found;
-    const sameNamedFile = found.find(([one]) => basename(one) === basename(file))?.[0];
-    return sameNamedFile ?? (found.length === 1 ? moved : null);
-  };
-  return { document, ...updateDocument(document, await readRuleTests(), locateSymbol) };
+  return { document, ...updateDocument(document, await readRuleTests(), sources) };
 }
 
 /** Returns the problems of docs/internals/raft-rules.md, one per line. */
 export async function checkRules(): Promise<string> {
   const { document, text, faults } = await regenerate();
-  const outdated = document === text ? [] : ["the tests or the code have moved on: npm run fix"];
+  const outdated = document === text ? [] : ["the tests have moved on: npm run fix"];
   return [...faults, ...outdated].map((fault) => `${DOCUMENT}: ${fault}`).join("\n");
 }
 
