@@ -99,7 +99,7 @@ function describePlan({ plan, source: { log } }: Assessment): string {
     uncommittedCount === 0
       ? ""
       : `\nIt keeps the last ${formatEntryCount(uncommittedCount)}, which ${log.id} does not know to be committed: writes that timed out may take effect.`;
-  return `found a new lineage on ${names}, from the log of ${log.id} up to index ${log.lastLogIndex}.${uncommittedNote}`;
+  return `create a new cluster on ${names}, from the log of ${log.id} up to index ${log.lastLogIndex}.${uncommittedNote}`;
 }
 
 function describeRisks({ survivors, source, plan }: Assessment): string[] {

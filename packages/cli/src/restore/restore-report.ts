@@ -1,4 +1,5 @@
 import type { RestoreResult } from "@quorate/wire/founding";
+import { describeBackupContents } from "../output/backup-contents.ts";
 import { jsonCount, type JsonValue } from "../output/json.ts";
 import type { Printer } from "../output/printer.ts";
 import { pathInArchive, problemText, timeText } from "./archive-wording.ts";
@@ -11,9 +12,8 @@ export function printRestore(
   result: RestoreResult,
 ): void {
   const { clusterId, revision } = result.leader;
-  const keyCountText = header.keys === 1 ? "1 key" : `${header.keys} keys`;
   const savedAt = new Date(header.timeMs).toISOString();
-  const contentsText = `${keyCountText} of ${header.clusterId} at revision ${header.revision}`;
+  const contentsText = `${describeBackupContents(header)} of ${header.clusterId} at revision ${header.revision}`;
   if (archive === null) printer.line(`  backup:    ${contentsText}, saved ${savedAt}`);
   else {
     printer.line(

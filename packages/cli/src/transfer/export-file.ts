@@ -134,7 +134,7 @@ async function followSymlinks(file: string): Promise<string> {
   // Reject paths such as /dev/stdout: the shell may have opened the underlying file for appending,
   // and the rename would replace it.
   if (/^\/proc\/.*\/fd$/u.test(folder)) {
-    throw new CommandError("usage", `${file} is an open descriptor, whose file would be replaced`, {
+    throw new CommandError("usage", `${file} is a redirected stream, not a file name`, {
       try: ["omit the file, to write to standard output"],
     });
   }

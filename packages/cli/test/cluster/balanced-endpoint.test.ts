@@ -42,7 +42,7 @@ test("when a load balancer routes a status request to a dead or paused node, the
   await connectToNode(roundRobin("closed", "n1", "silent", "n2"), { id: "n2", address });
   await assert.rejects(
     connectToNode(roundRobin("closed", "n1"), { id: "n2", address }),
-    /only other nodes/u,
+    /expected n2 at \S+, but only other nodes replied/u,
   );
   await assert.rejects(findMatchingStatus(roundRobin("closed"), address, knowsLeader));
   await assert.rejects(findMatchingStatus(roundRobin("refused", "n1"), address, knowsLeader));

@@ -44,6 +44,20 @@ test("restore report: warns if the restored time is approximate or the backup wa
   assert.match(report({ isApproximate: true }, false), /no time from a leader/u);
 });
 
+test("restore report: names an application's state only if the backup has one", () => {
+  const report = (hasApplication: boolean): string => {
+    const backup = {
+      ...simBackup({}, { hasApplication }),
+      archive: null,
+    } as unknown as BackupArgument;
+    return printed((printer) =>
+      printRestore(printer, backup, { leader } as unknown as RestoreResult),
+    );
+  };
+  assert.match(report(true), /backup: +the application's state and 0 keys of /u);
+  assert.match(report(false), /backup: +0 keys of /u);
+});
+
 test("restore progress: shows the progress of the slowest node", () => {
   const done = { node: "n1", receivedBytes: 100, writtenBytes: 100, stateHash: "h" };
   for (const [nodes, text] of [

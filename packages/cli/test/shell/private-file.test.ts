@@ -98,7 +98,7 @@ test(
     writeFileSync(log, "earlier");
     await using appending = await open(log, "a");
     symlinkSync(`/dev/fd/${appending.fd}`, link);
-    await assert.rejects(ExportFile.create(link), /is an open descriptor/u);
+    await assert.rejects(ExportFile.create(link), /is a redirected stream/u);
     assert.equal(readFileSync(log, "utf8"), "earlier");
   },
 );

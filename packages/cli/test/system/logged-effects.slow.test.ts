@@ -100,6 +100,17 @@ test("a state machine is restored from its archive to a time between two command
   await once(archiver, "close");
   await assertVerifiesOffline(quorate);
 
-  await quorate.succeed("up", "-n", "1", "--fresh", "-y", "--from", archive, "--to", time);
+  const report = await quorate.succeed(
+    "up",
+    "-n",
+    "1",
+    "--fresh",
+    "-y",
+    "--from",
+    archive,
+    "--to",
+    time,
+  );
+  assert.match(report, /archive: +the application's state and 0 keys of /u);
   assert.equal(await add(quorate), 2);
 });

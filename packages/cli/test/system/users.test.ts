@@ -70,6 +70,8 @@ test("the user and role commands manage access on a secure cluster", async (cont
       await quorate.fail(1, "user", "add", "web", "--out", file("missing/web.creds"));
       await quorate.fail(2, "user", "add", "web", "--readwrite", "", "--no-password");
       await quorate.fail(2, "user", "add", "web");
+      const both = await quorate.fail(2, "user", "add", "web:secret", "--no-password");
+      assert.match(both.stderr, /NAME:PASSWORD and --no-password cannot be used together/u);
       assert.equal(readFileSync(file("shop.creds"), "utf8"), before);
       assert.equal(existsSync(file("web.creds")), false);
       assert.deepEqual(

@@ -24,7 +24,7 @@ export async function caughtUp(
   if (server === null) {
     throw (
       supervisor.failure ??
-      catchUpError("noLeader", "it is sealed for a recovery that has not finished")
+      catchUpError("noLeader", "it has stopped serving for a recovery that has not finished")
     );
   }
   const canceled = (): Error => catchUpError("canceled", "the signal was aborted", signal?.reason);

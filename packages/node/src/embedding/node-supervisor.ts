@@ -49,7 +49,7 @@ export class NodeSupervisor {
     const { signal } = this.#stopController;
     if (signal.aborted) return;
     const lastStatus = this.status();
-    const text = "is sealed for a recovery that has not finished: run quorate recover";
+    const text = "has stopped serving for a recovery that has not finished: run quorate recover";
     const waiting = { reason: "init", text, name: lastStatus.nodeId, initialCluster: [] } as const;
     this.#serverOrLastStatus = {
       ...lastStatus,

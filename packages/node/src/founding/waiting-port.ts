@@ -173,7 +173,10 @@ export class WaitingPort {
       };
     }
     if (this.#options.sealedNode !== undefined) {
-      return { code: "noLeader", message: `${node.status.name} is sealed for a recovery` };
+      return {
+        code: "noLeader",
+        message: `${node.status.name} has stopped serving for a recovery`,
+      };
     }
     const message = `${node.status.name} has no data yet: it is waiting for the admin to run quorate init, or to join its cluster`;
     return { code: "noLeader", message };

@@ -199,8 +199,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     const { end: changesEndBefore } = state.versions.changes;
     const result = this.#applyCommand(entry);
     assert(!state.isStaging, "an entry has not made the writes that were staged for it");
-    // Store level 1, that of release 0.1, keeps only
-    // the newest values.
+    // Store level 1, that of release 0.1, keeps only the newest values.
     if (!hasFeature(state, "mvcc") && state.revision > revisionBefore) {
       state.versions.compact(state.revision);
     }
@@ -659,13 +658,13 @@ export class KvStateMachine implements StateMachine<KvResult> {
         return { kind: "upgraded", revision };
       case "beginEpoch":
         if (!hasFeature(state, "epochs")) {
-          return { kind: "invalid", revision, reason: "epochs require store level 3" };
+          return { kind: "invalid", revision, reason: "epochs require data format 4" };
         }
         state.beginEpoch(command.id);
         return { kind: "epochBegun", revision };
       case "markEtcdApi":
         if (!hasFeature(state, "etcdApi")) {
-          return { kind: "invalid", revision, reason: "etcd's API requires store level 6" };
+          return { kind: "invalid", revision, reason: "etcd's API requires data format 7" };
         }
         state.markEtcdApi(command.isServed);
         return { kind: "upgraded", revision: state.revision };

@@ -59,7 +59,7 @@ export class SealedNode {
 
   /** Why the node is waiting. Completes a sentence that starts with the node's name. */
   get waitingReason(): string {
-    return `is sealed for a recovery that has not finished: run ${formatApplyCommand(this.#options.sealedData.seal.plan)}`;
+    return `has stopped serving for a recovery that has not finished: run ${formatApplyCommand(this.#options.sealedData.seal.plan)}`;
   }
 
   /**
@@ -176,9 +176,7 @@ export class SealedNode {
     const { sealedData, log } = this.#options;
     const { name } = sealedData.seal.log;
     if (node.status.reservation !== null) {
-      return conflictRefusal(
-        `${name} has promised to found the new lineage, which may already exist`,
-      );
+      return conflictRefusal(`${name} may already have created the new cluster`);
     }
     sealedData.unseal();
     log.warn(

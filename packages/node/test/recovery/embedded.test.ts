@@ -78,7 +78,7 @@ test("an unfinished quorum recovery preserves an embedded node's application sta
     return assert.rejects(applyRecovery({ ...options, onProgress }), { actual: step });
   };
   await interruptedAt("verifying");
-  await assert.rejects(n1.caughtUp(), /sealed/u);
+  await assert.rejects(n1.caughtUp(), /stopped serving/u);
   const read = await askNode(stranger, n1.address, { type: "ReadCopy", requestId: 1, offset: 0 });
   assert.equal("reply" in read && "code" in read.reply && read.reply.code, "unauthenticated");
   assert.equal(
@@ -88,13 +88,16 @@ test("an unfinished quorum recovery preserves an embedded node's application sta
       { type: "Cancel", requestId: 1 },
       { type: "Status", requestId: 1 },
     ),
-    "noLeader: n1 is sealed for a recovery",
+    "noLeader: n1 has stopped serving for a recovery",
   );
   const sealed = await surveyNode(admin, n1.address);
   assert.ok("status" in sealed);
   const founders = [{ id: "n1", incarnation: sealed.status.incarnation }];
   const empty = { type: "Found", requestId: 1, step: "reserve", ballot: 1, founders } as const;
-  assert.match(refusalIn(await askNode(admin, n1.address, empty)), /sealed for a recovery/u);
+  assert.match(
+    refusalIn(await askNode(admin, n1.address, empty)),
+    /stopped serving for a recovery/u,
+  );
 
   assert.deepEqual(await cancelRecovery(admin), ["n1"]);
   await until("the old state", () => (n1.status().waiting ?? null) === null);

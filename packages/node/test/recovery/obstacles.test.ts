@@ -199,7 +199,10 @@ recoveryTest(
       apply(during("founding", () => assert.fail("interrupted"))),
       /interrupted/u,
     );
-    assert.match(await replyTo(target, host(1).address, UNSEAL), /^conflict: n1 has promised/u);
+    assert.match(
+      await replyTo(target, host(1).address, UNSEAL),
+      /^conflict: n1 may already have created/u,
+    );
   },
 );
 

@@ -179,7 +179,7 @@ function stepForExistingCluster(
   const names = nodesWithData.map(({ status }) => status.nodeId).join(", ");
   if (nodesWithData.every(({ status }) => status.members.length === 0)) {
     const what = `nothing was initialized: ${names} must be added to an existing cluster`;
-    const why = ["a founder needs auto-join and an empty data directory"];
+    const why = ["each initial member needs auto-join and an empty data directory"];
     return { kind: "wait", code: "refused", what, why };
   }
   const nodesWithoutData = nodes.filter((node) => waitingStatus(node) !== null);

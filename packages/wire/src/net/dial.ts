@@ -180,7 +180,7 @@ function handshake(
   const { address, connectTimeoutMs, stack } = options;
   const timer = afterTurns(stack, connectTimeoutMs, () => {
     const accepted = !socket.connecting;
-    const problem = accepted ? "connected, but no hello" : "no connection";
+    const problem = accepted ? "connected, but no handshake" : "no connection";
     const message = `${problem} within ${connectTimeoutMs} ms`;
     framed.destroy(new ConnectionError("timeout", address, { message, accepted }));
   });

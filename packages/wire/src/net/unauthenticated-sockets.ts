@@ -82,7 +82,7 @@ export class UnauthenticatedSockets {
       isMember: this.#options.isMemberHost(host),
       acceptedAtMs: stack.nowMs(),
       helloTimer: stack.after(helloTimeoutMs, () =>
-        this.#close(pending, "timeout", `connected, but no hello within ${helloTimeoutMs} ms`),
+        this.#close(pending, "timeout", `connected, but no handshake within ${helloTimeoutMs} ms`),
       ),
       hasSentNothing: true,
       tlsHandshake: null,

@@ -249,7 +249,7 @@ class Recovery {
     this.#extendDeadlineOnProgress("founded", 1);
     const node = address === undefined ? null : await surveyNode(this.#requestOptions, address);
     if (node !== null && "status" in node && node.status.role === "leader") return node.status;
-    const message = "the new lineage is founded, but has no leader yet";
+    const message = "the new cluster was created, but has no leader yet";
     throw new RecoveryError("unfinished", message, [...failures.values()]);
   }
 

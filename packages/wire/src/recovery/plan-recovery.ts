@@ -75,7 +75,7 @@ export async function cancelRecovery(target: RecoveryTarget): Promise<NodeId[]> 
   const nodePromisedToBootstrap = sealed.find(({ phase }) => phase === "reserved");
   if (nodePromisedToBootstrap !== undefined) {
     throw new RecoveryError("reserved", "it is too late to cancel the recovery", [
-      `${nodePromisedToBootstrap.log.id} has promised to found the new lineage, which may already exist`,
+      `${nodePromisedToBootstrap.log.id} may already have created the new cluster`,
     ]);
   }
   const mismatch = checkSameCluster(nodes);

@@ -101,7 +101,7 @@ function checkNotBootstrapping(nodes: readonly ReachedNode[]): RecoveryError | n
   );
   if (bootstrappedNode === undefined) return null;
   return new RecoveryError("unfinished", `recovery ${bootstrappedNode.plan?.id} is finishing`, [
-    `${bootstrappedNode.log.id} has founded the new lineage, and ${idsOf(sealed).join(", ")} will follow`,
+    `${bootstrappedNode.log.id} has created the new cluster, and ${idsOf(sealed).join(", ")} will follow`,
   ]);
 }
 
@@ -134,7 +134,8 @@ export function checkSameCluster(reached: readonly ReachedNode[]): RecoveryError
     "mismatch",
     "the nodes hold the data of separately created clusters",
     nodes.map(
-      ({ clusterId, via, log }) => `${via} has lineage ${log.origin ?? "-"} of ${clusterId}`,
+      ({ clusterId, via, log }) =>
+        `${via} has data of cluster ${clusterId}, instance ${log.origin ?? "unknown"}`,
     ),
   );
 }

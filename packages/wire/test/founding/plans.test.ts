@@ -55,7 +55,7 @@ const CASES: readonly (readonly [string, typeof init, SurveyedNode[], RegExp])[]
     "a node that waits to be added",
     init,
     [node("n1", { status: { waiting: null } })],
-    /^wait refused: a founder needs auto-join/u,
+    /^wait refused: each initial member needs auto-join/u,
   ],
   [
     "a node of an older release",

@@ -53,7 +53,7 @@ test("dial: fails with `timeout` if the server accepts the connection but sends 
   const { address } = await rawServer(t, (socket) => socket.resume());
   const error = await failureOf(address, { connectTimeoutMs: 500, stack: steppedStack(5) });
   assert.equal(error.kind, "timeout");
-  assert.match(error.message, /connected, but no hello within 500 ms/u);
+  assert.match(error.message, /connected, but no handshake within 500 ms/u);
 });
 
 test("dial: fails with `closed` if the server closes without a hello", async (t) => {

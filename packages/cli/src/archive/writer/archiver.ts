@@ -75,7 +75,7 @@ function waitForOrigin(
       const reply = await ports.source.read(null, signal);
       requireReplayableLog(reply);
       if (reply.origin !== null) return [reply, reply.origin];
-      const message = "its lineage has no origin until all members have been up at the same time";
+      const message = "archiving cannot start until all members have been up at the same time";
       throw new RequestError("notReady", "notApplied", { message });
     },
   );

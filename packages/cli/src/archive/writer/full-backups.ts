@@ -2,6 +2,7 @@ import type { LogIndex, ReadEntriesReply } from "@quorate/wire";
 import { type ArchivePart, BackupError, fullName } from "@quorate/wire/backup";
 import { formatBytes } from "@quorate/wire/text";
 
+import { describeBackupContents } from "../../output/backup-contents.ts";
 import { isTargetFailure } from "../target.ts";
 import { type ArchiverPorts, initialProgress } from "./archiver-ports.ts";
 import { type LineageListing, isIntact, listLineage } from "./lineage-listing.ts";
@@ -171,7 +172,7 @@ export class FullBackups {
   #backupReason(): string | null {
     const newest = this.#newestBackup;
     const { segments, bytes } = this.#logSinceBackup;
-    if (newest === null) return "this lineage has no intact one";
+    if (newest === null) return "there is no intact full backup";
     if (this.baseBackup === null) return "changes since the last one are missing";
     if (
       bytes > Math.max(newest.sizeBytes, LOG_PER_BACKUP_MIN_BYTES) ||
@@ -195,7 +196,7 @@ export class FullBackups {
     return source.withBackup(signal, async ({ header, sizeBytes }, file) => {
       // The backup's header alone cannot show whether the cluster's log has diverged from the
       // archived log. So ask the cluster whether both belong to the same lineage.
-      const { index, term, revision, timeMs, origin, keys, node } = header;
+      const { index, term, revision, timeMs, origin, node } = header;
       const reply = await source.read({ ...logReader.position, index, term }, signal);
       if (
         origin !== firstReply.origin ||
@@ -226,7 +227,7 @@ export class FullBackups {
       const size = formatBytes(sizeBytes, "binary");
       log(
         "info",
-        `stored a full backup: ${keys} keys at revision ${revision}, ${size}, from ${node}`,
+        `stored a full backup: ${describeBackupContents(header)} at revision ${revision}, ${size}, from ${node}`,
       );
     });
   }

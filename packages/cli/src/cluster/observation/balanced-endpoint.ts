@@ -133,7 +133,7 @@ export async function connectToNode(
   const found = await findMatchingStatus(client, address, ({ nodeId }) => nodeId === id);
   if (found.nodeId === id) return;
   throw new RequestError("unreachable", "notApplied", {
-    message: `only other nodes replied at ${address}`,
+    message: `expected ${id} at ${address}, but only other nodes replied`,
   });
 }
 

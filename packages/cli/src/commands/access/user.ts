@@ -449,13 +449,18 @@ async function obtainNewPassword(
   { inline, isOptional }: { readonly inline?: string; readonly isOptional: boolean },
 ): Promise<string | null> {
   const isPiped = flags.passwordStdin || flags.interactive === "false";
-  const commandLinePasswords = [inline, flags.newUserPassword].filter(
-    (candidate) => candidate !== undefined,
-  );
-  if (commandLinePasswords.length + Number(isPiped) + Number(!flags.password) > 1) {
-    throw new CommandError("usage", "give the password in one way only, or --no-password");
+  const sources = [
+    inline !== undefined && "NAME:PASSWORD",
+    flags.newUserPassword !== undefined && "--new-user-password",
+    isPiped && (flags.passwordStdin ? "--password-stdin" : "--interactive=false"),
+    !flags.password && "--no-password",
+  ].filter((source) => source !== false);
+  if (sources.length > 1) {
+    throw new CommandError("usage", `${sources.join(" and ")} cannot be used together`);
   }
-  const password = isPiped ? await readPasswordFromStdin(context) : commandLinePasswords[0];
+  const password = isPiped
+    ? await readPasswordFromStdin(context)
+    : (inline ?? flags.newUserPassword);
   if (password !== undefined) return requireNonEmptyPassword(password);
   return !flags.password || isOptional ? null : await promptForPassword(context);
 }

@@ -9,6 +9,7 @@ import { type BackupProgress, RequestError } from "@quorate/client/lib";
 import { formatBytes } from "@quorate/wire/text";
 
 import { fileFailure } from "../../shell/file-failure.ts";
+import { describeBackupContents } from "../../output/backup-contents.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
@@ -307,8 +308,7 @@ function backupFields(file: string, backup: BackupSummary): Record<string, JsonV
 
 /** For example `12 keys at revision 40, 3.1 KiB`. */
 function backupText({ header, sizeBytes }: BackupSummary): string {
-  const keys = header.keys === 1 ? "1 key" : `${header.keys} keys`;
-  return `${keys} at revision ${header.revision}, ${formatBytes(sizeBytes, "binary")}`;
+  return `${describeBackupContents(header)} at revision ${header.revision}, ${formatBytes(sizeBytes, "binary")}`;
 }
 
 function backupRows({ id, header, sizeBytes }: BackupSummary): [string, string][] {

@@ -116,7 +116,7 @@ const STEP_TEXTS: Readonly<Record<RecoveryProgress["step"], string>> = {
   copying: "copying the best log",
   verifying: "verifying the copy",
   saving: "saving the copy",
-  founding: "founding the new lineage",
+  founding: "creating the new cluster",
 };
 
 async function apply(

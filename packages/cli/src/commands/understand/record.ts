@@ -137,7 +137,7 @@ export function addRecordCommand({ program, runAction }: CommandLine): void {
     .description("Saves the states, events and traces of the nodes that it reaches directly.")
     .option("--file <file>", "output file; same as -o FILE")
     .option("--for <duration>", "stop after this long (default: at Ctrl-C)", durationArgument)
-    .option("--as-test [file]", "write a test that replays the traces in the core")
+    .option("--as-test [file]", "write a test that replays the recorded Raft events")
     .option("--from <file>", "build the test from this recording instead of the live cluster")
     .option("--force", "overwrite existing files", false)
     .addHelpText("after", EXAMPLES)
