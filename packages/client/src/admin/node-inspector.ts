@@ -24,7 +24,7 @@ type SendRequest = <Result>(request: CallRequest<Result>) => Promise<Result>;
 export class NodeInspector {
   readonly #send: SendRequest;
 
-  /** Use `QuorateClient.inspect` to create one. */
+  /** @internal Use `QuorateClient.inspect` to create one. */
   constructor(send: SendRequest) {
     this.#send = send;
   }
