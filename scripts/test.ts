@@ -11,7 +11,7 @@ import { filesChangedSince } from "./test/changes.ts";
 import { longestFirst, readDurations, saveDurations } from "./test/durations.ts";
 import { readOptions } from "./terminal/read-options.ts";
 import { DependencyGraph } from "./test/dependency-graph.ts";
-import type { Tier } from "./test/test-files.ts";
+import { describeLeftOut, isThorough, selectTiers, type TestSelection } from "./test/selection.ts";
 import { findTests, isSystemTest, needsOwnProcess, tierOf } from "./test/test-files.ts";
 import type { TestRunOptions } from "./test/test-run.ts";
 import { TestRun } from "./test/test-run.ts";
@@ -19,9 +19,9 @@ import { temporaryRoot } from "./test/temporary-root.ts";
 
 const HELP = `Usage: npm test [-- [options] [part of a path ...]]
 
-Without arguments, runs the main tests, on a tenth of their generated inputs. A part of a path,
---name, --changed and --since also select slow tests, and try all inputs. Checks that take longer
-are proofs: see npm run prove.
+Without arguments, runs the main tests, on a tenth of their generated inputs. A part of a path
+and --name also select slow tests, and try all inputs. --changed and --since only narrow what the
+other arguments select. Checks that take longer are proofs: see npm run prove.
 
   --fast          only the fast tests, which start no daemon
   --slow          only the slow tests: *.slow.test.ts, and most files in system/
@@ -34,7 +34,8 @@ are proofs: see npm run prove.
   --help          show this help
 
   npm test -- raft
-  npm test -- --fast --changed
+  npm test -- --changed
+  npm test -- --all --changed
   npm test -- paper --name "§5.4"
   npm test -- --update scenarios
 `;
@@ -99,42 +100,28 @@ const OPTIONS = {
   help: { type: "boolean", short: "h", default: false },
 } as const;
 
-interface TestSelection {
-  readonly fast: boolean;
-  readonly slow: boolean;
-  readonly all: boolean;
-  readonly long: boolean;
-  readonly changed: boolean;
-  readonly since?: string | undefined;
-  readonly name?: string | undefined;
-}
-
-/** Whether the arguments ask for all tests of some kind, and not for a quick check. */
-function isThorough(selection: TestSelection, pathFilters: readonly string[]): boolean {
-  const { all, slow, long, changed, since, name } = selection;
-  return all || slow || long || changed || (since ?? name ?? pathFilters[0]) !== undefined;
-}
-
-function selectTiers({ fast, slow, long }: TestSelection, withSlow: boolean): readonly Tier[] {
-  if (fast || slow) return [...(fast ? ["fast" as const] : []), ...(slow ? ["slow" as const] : [])];
-  if (long) return ["fast", "main", "slow", "proof"];
-  return withSlow ? ["fast", "main", "slow"] : ["fast", "main"];
-}
-
-/** The test files that the arguments select. */
+/** The test files that the arguments select. Affected files that are left out are reported on exit. */
 async function chooseFiles(
   selection: TestSelection,
   pathFilters: readonly string[],
 ): Promise<string[]> {
-  const byChanges = selection.changed || selection.since !== undefined;
-  const tiers = selectTiers(selection, isThorough(selection, pathFilters));
-  const files = (await findTests())
-    .filter((file) => tiers.includes(tierOf(file)))
-    .filter((file) => pathFilters.length === 0 || pathFilters.some((part) => file.includes(part)));
-  if (!byChanges) return files;
-  const changed = await filesChangedSince(selection.since ?? null);
-  const graph = new DependencyGraph(ROOT);
-  return files.filter((file) => graph.isReached(file, changed));
+  const { since } = selection;
+  const tiers = selectTiers(selection, pathFilters);
+  let files = (await findTests()).filter(
+    (file) => pathFilters.length === 0 || pathFilters.some((part) => file.includes(part)),
+  );
+  if (selection.changed || since !== undefined) {
+    const changed = await filesChangedSince(since ?? null);
+    const graph = new DependencyGraph(ROOT);
+    files = files.filter((file) => graph.isReached(file, changed));
+    const note = describeLeftOut(
+      files,
+      tiers,
+      since === undefined ? "--changed" : `--since ${since}`,
+    );
+    process.on("exit", () => process.stdout.write(note));
+  }
+  return files.filter((file) => tiers.includes(tierOf(file)));
 }
 
 /** Saves each failure, whose message names its seed, and prints the location when the run ends. */
@@ -162,7 +149,7 @@ async function main(): Promise<number> {
   const files = longestFirst(await chooseFiles(values, positionals), readDurations(DURATIONS));
   if (files.length === 0) {
     if (values.changed || values.since !== undefined) {
-      process.stdout.write("the changes affect no test\n");
+      process.stdout.write("the changes affect no test in the selected tiers\n");
       return 0;
     }
     const among = values.fast || values.slow ? " in that tier" : " (proofs need --long)";
