@@ -57,8 +57,8 @@ Installs what is missing (pnpm and Node come from the npm registry), builds what
              Arguments go to \`quorate up\`: npm start -- -n 5
   test       runs the main tests. For fewer or more, see npm test -- --help
   build      only installs and builds
-  verify     checks format, lint, types, the core's isolation, dead code and documents
-  fix        formats, applies lint's automatic fixes, and regenerates the generated pages
+  verify     checks format, lint, types, the public API, the core's isolation, dead code and documents
+  fix        formats, applies lint's automatic fixes, and regenerates the generated files
   simulate   runs the simulator: npm run simulate -- --seed 42
   fuzz       feeds corrupted input to every decoder: npm run fuzz -- --minutes 5
   chaos      injects faults into a cluster of real processes: npm run chaos -- --minutes 5

@@ -1,9 +1,11 @@
 /** Runs every static check of the sources. */
 import "./terminal/closed-output.ts";
 import { execFile } from "node:child_process";
+import { globSync, utimesSync } from "node:fs";
 import { checkRules, writeRules } from "./rules/rules-document.ts";
 import { readOptions } from "./terminal/read-options.ts";
 import { checkCoreIsolation } from "./verify/core-wall.ts";
+import { checkDeclarations, writeDeclarations } from "./verify/declarations.ts";
 import { checkDocuments } from "./verify/documents.ts";
 import { checkFigures } from "./verify/figures.ts";
 import { checkLayersPage } from "./verify/layers-page.ts";
@@ -12,11 +14,12 @@ import { checkLeftovers } from "./verify/leftovers.ts";
 const HELP = `Usage: npm run verify [-- step ...]
    or: npm run fix
 
-Checks the sources. It writes nothing except the compiler's output in dist/. Steps:
+Checks the sources. It writes nothing except the build's output in dist/. Steps:
 
   format     oxfmt, 100 columns
   lint       oxlint with type information: .oxlintrc.json
   types      tsc -b of every package, test and script
+  api        the published type declarations match their copies in api/; builds first
   core-wall  the consensus core has no access to clocks, randomness, timers, files or sockets
   dead-code  knip: unused exports, files and dependencies
   documents  links and anchors resolve; each document has one title; the generated pages match the
@@ -28,7 +31,7 @@ Checks the sources. It writes nothing except the compiler's output in dist/. Ste
 
 npm run fix formats the sources, applies lint's automatic fixes, and regenerates
 api.md, commands.md, configuration.md and limits.md in docs/reference,
-docs/internals/raft-rules.md, and the layouts in the protocol pages.
+docs/internals/raft-rules.md, the layouts in the protocol pages, and the declarations in api/.
 `;
 
 const BIN = "node_modules/.bin";
@@ -49,6 +52,7 @@ const STEPS: Readonly<Record<string, Check>> = {
   format: () => runTool(`${BIN}/oxfmt`, ["--check"]),
   lint: () => runTool(`${BIN}/oxlint`, []),
   types: () => runTool(`${BIN}/tsc`, ["-b", ...PROJECTS]),
+  api: () => afterBuild(checkDeclarations),
   "core-wall": checkCoreIsolation,
   "dead-code": () => runTool(`${BIN}/knip`, ["--no-progress"]),
   documents: async () => {
@@ -73,6 +77,7 @@ const FIXES: Readonly<Record<string, Check>> = {
   format: () => runTool(`${BIN}/oxfmt`, []),
   documents: async () => (await loadPages()).writeGeneratedPages(),
   rules: writeRules,
+  api: () => afterBuild(writeDeclarations),
 };
 
 /**
@@ -80,6 +85,16 @@ const FIXES: Readonly<Record<string, Check>> = {
  */
 function loadPages(): Promise<typeof import("./verify/generated-pages.ts")> {
   return import("./verify/generated-pages.ts");
+}
+
+/** A failed build leaves the previous one in place, so `step` then does not run. */
+async function afterBuild(step: (root: string) => string): Promise<string> {
+  // The compiler skips a source that is older than its state, such as one restored with `mv`.
+  // Backdating the state makes it compare contents.
+  const states = globSync(PACKAGES.map((folder) => `${folder}/{,dist/*/}tsconfig.tsbuildinfo`));
+  for (const file of states) utimesSync(file, 1, 1);
+  const faults = await runTool(process.execPath, ["scripts/bootstrap.mjs", "build"]);
+  return faults === "" ? step(".") : faults;
 }
 
 function runTool(program: string, args: readonly string[]): Promise<string> {

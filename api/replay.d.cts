@@ -1,0 +1,4 @@
+export declare function assertReplay(
+  path: string,
+  { sameOutputs }: { readonly sameOutputs: boolean },
+): Promise<void>;
