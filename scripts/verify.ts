@@ -25,7 +25,8 @@ Checks the sources. It writes nothing except the build's output in dist/. Steps:
   documents  links and anchors resolve; each document has one title; the generated pages match the
              code; the commands, flags, settings and variables in the manual exist; the README's
              figures match the performance page; shell blocks, examples in help and suggested
-             commands can be pasted into bash and zsh
+             commands can be pasted into bash and zsh; the package has every page that the product
+             names, and every file that its pages link to
   rules      docs/internals/raft-rules.md lists the code and the tests for each rule
   leftovers  no to-do notes and no vague file names
 

@@ -1,5 +1,6 @@
 import { setFlagsFromString } from "node:v8";
 import { SOFTWARE_VERSION } from "@quorate/wire";
+import { manualLine } from "@quorate/wire/files";
 import { ListenError } from "@quorate/wire/net";
 import { visibleLines } from "@quorate/wire/text";
 import type { Logger } from "pino";
@@ -30,7 +31,9 @@ import { type QuorateServer, startServer } from "./server/server.ts";
 import { isOutOfSpace, StorageError } from "./storage/index.ts";
 
 const commandLine = readArguments(process.argv.slice(2));
-if (commandLine?.kind === "help") process.stdout.write(helpText());
+if (commandLine?.kind === "help") {
+  process.stdout.write(`${helpText()}\n${manualLine(import.meta.dirname)}`);
+}
 if (commandLine?.kind === "version") process.stdout.write(`${SOFTWARE_VERSION}\n`);
 if (commandLine?.kind === "run") await run(commandLine.config);
 if (commandLine?.kind === "check") {

@@ -1,4 +1,5 @@
 import { SOFTWARE_VERSION } from "@quorate/wire";
+import { manualLine } from "@quorate/wire/files";
 
 import type { CommandLine } from "../input/command-line.ts";
 import { CommandError } from "../shell/errors.ts";
@@ -16,7 +17,11 @@ export function addHelpCommands({ program, runAction }: CommandLine): void {
     .option("--all", "list all commands and the global options", false)
     .action((topic: string | undefined, { all }: { all: boolean }) =>
       runAction((context) => {
-        if (topic === undefined) return all ? print(fullHelp(program)) : program.outputHelp();
+        if (topic === undefined) {
+          if (!all) return program.outputHelp();
+          print(fullHelp(program));
+          return void context.stdout.write(`\n${manualLine(import.meta.dirname)}`);
+        }
         if (topic === "exit-codes") {
           if (context.printer.format !== "json") print(describeExitCodes());
           const rows = Object.entries(EXIT_CODES).map(([name, row]) => ({ name, ...row }));

@@ -1,7 +1,8 @@
 import { SOFTWARE_VERSION } from "@quorate/wire";
+import { manualLine } from "@quorate/wire/files";
 import { visibleLines, visibleText, wrapHelp } from "@quorate/wire/text";
 import { RequestError } from "@quorate/client/lib";
-import { Command, CommanderError } from "commander";
+import { type AddHelpTextContext, Command, CommanderError } from "commander";
 
 import { withConnectionScope } from "../connection/connection-settings.ts";
 import { explainDenial } from "../connection/denial.ts";
@@ -168,7 +169,10 @@ export async function runCommandLine(
       outputError: () => undefined,
     })
     .helpCommand(false)
-    .configureHelp(helpFormat());
+    .configureHelp(helpFormat())
+    .on("afterAllHelp", ({ error }: AddHelpTextContext) => {
+      if (!error) processContext.stdout.write(manualLine(import.meta.dirname));
+    });
   addGlobalOptions(program);
   await addCommands(commandLine, args);
   // Warn before parsing, which a flag such as -h or -V ends.

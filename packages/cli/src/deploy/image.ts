@@ -11,6 +11,8 @@ import {
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 
+import { packageRoot } from "@quorate/wire/files";
+
 import { withFileErrors } from "../shell/file-failure.ts";
 import { throwIfInterrupted } from "../process/interrupts.ts";
 import { CommandError } from "../shell/errors.ts";
@@ -67,7 +69,8 @@ export async function packThisPackage(folder: string): Promise<void> {
   try {
     const flags = ["--ignore-scripts", "--loglevel=error", "--update-notifier=false"];
     const pathFlags = [`--pack-destination=${tempFolder}`, `--cache=${join(tempFolder, "cache")}`];
-    await promisify(execFile)("npm", ["pack", packageRoot(), ...flags, ...pathFlags]);
+    const root = packageRoot(import.meta.dirname);
+    await promisify(execFile)("npm", ["pack", root, ...flags, ...pathFlags]);
     const tarballName =
       readdirSync(tempFolder).find((name) => name.endsWith(".tgz")) ?? "quorate.tgz";
     const replacesDifferentTarball =
@@ -88,11 +91,4 @@ export async function packThisPackage(folder: string): Promise<void> {
   } finally {
     rmSync(tempFolder, { recursive: true, force: true });
   }
-}
-
-export function packageRoot(): string {
-  for (let folder = import.meta.dirname; folder !== dirname(folder); folder = dirname(folder)) {
-    if (existsSync(join(folder, "bin", "choose-node.sh"))) return folder;
-  }
-  throw new Error("this command is not part of an installed package");
 }

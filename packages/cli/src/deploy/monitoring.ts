@@ -1,13 +1,13 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
+import { packageRoot } from "@quorate/wire/files";
 import { formatAddress } from "@quorate/wire/net";
 
 import { withFileErrors } from "../shell/file-failure.ts";
 import { ARCHIVER_PORT } from "./archiver.ts";
 import type { Deployment, GeneratedFile, PlannedNode } from "./deployment.ts";
 import { hostOf } from "./host-list.ts";
-import { packageRoot } from "./image.ts";
 
 /** The folder of the monitoring files, both in the npm package and in a generated deployment. */
 const FOLDER = "monitoring";
@@ -19,7 +19,7 @@ export function monitoringFiles(
   archiverHost: string,
 ): GeneratedFile[] {
   const copies = ["alerts.yml", "dashboard.json"].map((name) => {
-    const source = join(packageRoot(), FOLDER, name);
+    const source = join(packageRoot(import.meta.dirname), FOLDER, name);
     const text = withFileErrors(source, "read", () => readFileSync(source, "utf8"));
     return { path: `${FOLDER}/${name}`, text, blocksUpdateIfEdited: false };
   });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, realpathSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
@@ -115,6 +115,22 @@ test("installed package: the launcher passes Node.js tuning flags to the daemon,
   const flagsOf = (program: string): string => execFileSync(program, { env, encoding: "utf8" });
   assert.equal(flagsOf(join(installed.home, "bin/quorated.js")), `${NODEJS_FLAGS.join(" ")}\n`);
   assert.equal(flagsOf(installed.quorate), "\n");
+});
+
+test("installed package: help ends with the manual's folder, even if its path is long and has spaces", () => {
+  const home = unpackInto(installed.project, ".", `my quorate up ${"and so on ".repeat(8)}forth`);
+  const manual = realpathSync(join(home, "docs"));
+  for (const line of [
+    "quorate",
+    "quorate help --all",
+    "quorate member add -h",
+    "quorated --help",
+  ]) {
+    const [program = "", ...args] = line.split(" ");
+    const help = String(execFileSync(join(home, `bin/${program}.js`), args));
+    assert.equal(help.slice(help.indexOf("\nManual: ")), `\nManual: ${manual}\n`);
+  }
+  assert.match(readFileSync(join(manual, "README.md"), "utf8"), /^# The manual/u);
 });
 
 test("installed package: has only runtime files, types and the manual, with no install scripts or dependencies", () => {
