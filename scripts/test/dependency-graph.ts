@@ -68,14 +68,15 @@ export class DependencyGraph {
     for (const [, text = ""] of source.matchAll(STRING_LITERAL)) {
       if (text.startsWith(".")) {
         add(join(dirname(path), text));
-      } else if (/^(?:#|@quorate\/)/u.test(text)) {
+      } else if (/^(?:#|@quorate\/).*[^/]$/u.test(text)) {
         try {
           add(resolve(text));
         } catch {
           // The string is not a module specifier, or resolves only inside its own package.
         }
-      } else if (text.includes("/")) {
-        add(join(this.#root, text));
+      } else if (text.includes("/") || text.includes(".md")) {
+        // Tests name a section of a page as `PAGE#Heading`.
+        add(join(this.#root, text.replace(/#.*/u, "")));
       }
     }
     return [...found];

@@ -15,8 +15,8 @@ import {
 } from "../src/index.ts";
 import { nodeStatusNames } from "./arbitraries.ts";
 
-const DOCUMENT = ["reference/protocol.md", "internals/peer-protocol.md"]
-  .map((page) => readFileSync(new URL(`../../../docs/${page}`, import.meta.url), "utf8"))
+const DOCUMENT = ["docs/reference/protocol.md", "docs/internals/peer-protocol.md"]
+  .map((page) => readFileSync(new URL(`../../../${page}`, import.meta.url), "utf8"))
   .join("\n");
 
 /** The bytes of every `hex` block, in order; each line is bytes, three blanks, words. */

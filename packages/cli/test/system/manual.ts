@@ -8,7 +8,10 @@ export const REPOSITORY: string = fileURLToPath(new URL("../../../..", import.me
 /** Every page of the manual, by its path in the repository. */
 export const PAGES: readonly string[] = [
   "README.md",
-  ...readdirSync(join(REPOSITORY, "docs"), { recursive: true, encoding: "utf8" })
+  ...readdirSync(new URL("../../../../docs", import.meta.url), {
+    recursive: true,
+    encoding: "utf8",
+  })
     .filter((name) => name.endsWith(".md"))
     .map((name) => `docs/${name}`),
 ];
