@@ -80,6 +80,20 @@ function clockWentBackError(fromFlag: string, revisions: readonly number[]): Com
   );
 }
 
+/** Null unless a part has a newer format. Suggests no earlier point, which would drop intact writes. */
+export function newerFormatError(
+  code: "failed" | "checkFailed",
+  location: string,
+  problems: readonly ArchiveProblem[],
+): CommandError | null {
+  const problem = problems.find(({ isNewerFormat }) => isNewerFormat === true);
+  if (problem === undefined) return null;
+  return new CommandError(code, `this version of Quorate cannot read all of ${location}`, {
+    why: [problemText(location, problem)],
+    try: ["upgrade Quorate, and repeat this command"],
+  });
+}
+
 export function restoreRefusedError(location: string, refusal: ArchiveRefusal): CommandError {
   const fromFlagFor = (folder: string): string =>
     `--from ${quoteForShell(pathInArchive(location, folder))}`;
@@ -89,6 +103,8 @@ export function restoreRefusedError(location: string, refusal: ArchiveRefusal): 
   }
   if (refusal.kind === "broken") {
     const { problems, newest, afterGap } = refusal;
+    const tooNew = newerFormatError("failed", location, problems);
+    if (tooNew !== null) return tooNew;
     const why = problems.slice(0, 2).map((problem) => problemText(location, problem));
     if (afterGap !== undefined && newest !== null) {
       const suggestRetryAt = (point: ArchivePoint, side: string): string =>

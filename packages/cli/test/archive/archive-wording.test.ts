@@ -37,3 +37,16 @@ test("a restore error suggests no revision to restore if the archive contains no
     assert.match(remedies.join(), /^quorate snapshot status a /u);
   }
 });
+
+test("archive: an earlier point is suggested for a damaged part, but not for one in a newer format", () => {
+  const adviceFor = (isNewerFormat: boolean): string =>
+    JSON.stringify(
+      restoreRefusedError("backups", {
+        kind: "broken",
+        problems: [{ name: "log/7", what: "it cannot be read", index: 7, isNewerFormat }],
+        newest: { folder: "", revision: 5, timeMs: 1000 },
+      }),
+    );
+  assert.match(adviceFor(false), /^(?!.*upgrade).*--to-rev 5/u);
+  assert.match(adviceFor(true), /^(?!.*--to).*upgrade Quorate/u);
+});

@@ -104,7 +104,8 @@ export function maxPoint(points: readonly ArchivePoint[]): ArchivePoint {
 /** Describes an archive object that failed verification with a BackupError. Rethrows other errors. */
 export function toProblem(name: string, index: LogIndex, error: unknown): ArchiveProblem {
   if (!(error instanceof BackupError)) throw error;
-  return { name, index, what: error.message };
+  const problem = { name, index, what: error.message };
+  return error.code === "unsupportedVersion" ? { ...problem, isNewerFormat: true } : problem;
 }
 
 export function damagedError(what: string): BackupError {

@@ -6,6 +6,7 @@ import type {
   ArchiveProblem,
   BackupHeader,
 } from "@quorate/wire/backup";
+import { BackupError } from "@quorate/wire/backup";
 import { compactState } from "../handlers/effects.ts";
 import { ApplicationError } from "../kv/application-error.ts";
 import { upgradeLevelOf } from "../kv/commands/command-codec.ts";
@@ -265,7 +266,8 @@ function applyTo(store: KvStateMachine, entry: LogEntry): ReturnType<KvStateMach
   // An upgrade command moves the store to a newer `level`. Refuse a level that this release does
   // not support, because the store would silently skip the commands that it does not know.
   if (level > NEWEST_LEVEL) {
-    throw damagedError(
+    throw new BackupError(
+      "unsupportedVersion",
       `it enables data format ${formatNumberOfLevel(level)}, which needs a newer version of Quorate`,
     );
   }

@@ -417,6 +417,9 @@ test("archive: when the log contains an upgrade to an unknown store format, a re
     .apply({ kind: "upgrade", level: NEWEST_LEVEL + 1 })
     .puts(2)
     .archive();
-  assert.match(JSON.stringify(await failedRestore(archive)), /needs a newer version of Quorate/u);
+  assert.match(
+    JSON.stringify(await failedRestore(archive)),
+    /needs a newer version of Quorate","isNewerFormat":true/u,
+  );
   assert.equal((await restoreArchive(archive, { revision: 2 })).kind, "restored");
 });

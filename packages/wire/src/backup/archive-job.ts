@@ -66,6 +66,8 @@ export interface ArchiveProblem {
   readonly index: LogIndex;
   /** True if these entries were never archived, as opposed to lost or damaged afterwards. */
   readonly isGap?: boolean;
+  /** True if a later version of Quorate may be able to read the object. */
+  readonly isNewerFormat?: boolean;
 }
 
 /**

@@ -6,6 +6,7 @@ import { runArchiveJob } from "../../restore/archive-job.ts";
 import {
   restorePointFlags,
   isEmptyPoint,
+  newerFormatError,
   noArchiveError,
   pathInArchive,
   restorePointText,
@@ -37,7 +38,11 @@ export async function printArchiveStatus(context: CommandContext, location: stri
     for (const span of spans) printRow("restorable", restorableSpanText(span));
     for (const problem of problems) {
       if (problem.isGap === true) printRow("gap", problem.what);
-      else printRow("damaged", problemText(location, problem));
+      else
+        printRow(
+          problem.isNewerFormat === true ? "too new" : "damaged",
+          problemText(location, problem),
+        );
     }
   }
   printer.printJsonDocument("ArchiveStatus", {
@@ -46,6 +51,8 @@ export async function printArchiveStatus(context: CommandContext, location: stri
     histories: lineages.map((lineage) => lineageToJson(location, lineage)),
   });
   if (damage.length === 0) return;
+  const tooNew = newerFormatError("checkFailed", location, damage);
+  if (tooNew !== null) throw tooNew;
   const why = damage.slice(0, 2).map((problem) => problemText(location, problem));
   const restorableLineages = lineages.filter(({ spans }) =>
     spans.some(({ to }) => !isEmptyPoint(to)),
