@@ -22,12 +22,18 @@ test("lock: a waiter gets the lock even if the holder releases it just before th
   const cluster = await scene.cluster({ hosts: ["n1"] });
   const { client } = scene.program("holder", { endpoints: cluster.endpoints });
   const waiter = scene.program("waiter", { endpoints: cluster.endpoints });
-  // Stops the waiter at every moment of its way into the queue.
-  for (let stopUs = 0; stopUs < 6000; stopUs += 100) {
+  // Stops the waiter before each reply on its way into the queue, however long the node takes.
+  for (let replies = 0; replies < 10; replies += 1) {
     const lock = await scene.until(client.lock("m"));
     const waiting = waiter.client.lock("m");
-    await scene.runFor(stopUs / 1000);
-    const resume = waiter.pause();
+    let resume = waiter.pause();
+    for (let step = 0; step <= replies; step += 1) {
+      resume();
+      // Long enough to send the next request, but shorter than a round trip.
+      await scene.runFor(0.05);
+      resume = waiter.pause();
+      await scene.runFor(100);
+    }
     await scene.until(lock.release());
     resume();
     await scene.until((await scene.until(waiting, 1000)).release());
