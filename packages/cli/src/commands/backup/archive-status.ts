@@ -1,4 +1,4 @@
-import type { ArchivePoint, CheckedLineage } from "@quorate/wire/backup";
+import type { ArchivePoint, ArchiveProblem, CheckedLineage } from "@quorate/wire/backup";
 
 import type { CommandContext } from "../../input/context.ts";
 import { jsonCount, type JsonValue } from "../../output/json.ts";
@@ -38,11 +38,7 @@ export async function printArchiveStatus(context: CommandContext, location: stri
     for (const span of spans) printRow("restorable", restorableSpanText(span));
     for (const problem of problems) {
       if (problem.isGap === true) printRow("gap", problem.what);
-      else
-        printRow(
-          problem.isNewerFormat === true ? "too new" : "damaged",
-          problemText(location, problem),
-        );
+      else printRow(labelOf(problem), problemText(location, problem));
     }
   }
   printer.printJsonDocument("ArchiveStatus", {
@@ -76,6 +72,10 @@ export async function printArchiveStatus(context: CommandContext, location: stri
       (flag) => `quorate init --from ${quotedLineagePath} ${flag}`,
     ),
   });
+}
+
+function labelOf({ isNewerFormat }: ArchiveProblem): string {
+  return isNewerFormat === true ? "too new" : "damaged";
 }
 
 function lineageToJson(location: string, lineage: CheckedLineage): JsonValue {
