@@ -36,7 +36,7 @@ test("docs/guides/recovery.md: the documented commands recover a local cluster, 
         /cannot save/u,
       );
       const { stdout } = await quorate.run(["status"]);
-      assert.match(stdout, new RegExp(`sealed .* --apply ${plan} --lost n2,n3`, "u"));
+      assert.match(stdout, new RegExp(`stopped serving .* --apply ${plan} --lost n2,n3`, "u"));
       assert.doesNotMatch(stdout, /quorate init/u);
       const again = JSON.parse(await quorate.succeed("recover", "-o", "json")) as { plan: string };
       assert.equal(again.plan, plan);
