@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
-import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { createHash } from "node:crypto";
+import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { SeededRandom } from "@quorate/wire/random";
@@ -81,4 +82,32 @@ test("restore from an archive: when a segment is damaged, the error suggests a -
   const unfinished = { bootstrapped: false, restoreFrom: root, restorePoint: " --to-rev 3" };
   writeClusterFile(stateRoot, { ...file, ...unfinished });
   assert.match((await quorate.fail(9, "up")).stderr, /has not finished[^]*archive --to-rev 3/u);
+});
+
+test("snapshot status: a segment in a newer format asks for an upgrade, unless its checksum is wrong", async (t) => {
+  const quorate = await LocalQuorate.prepare(t);
+  const root = join(quorate.stateHome, "archive");
+  const [, , , last = ""] = writeArchive(root);
+  const bytes = readFileSync(last);
+  bytes.writeUInt32BE(99, 8);
+  writeFileSync(last, bytes);
+  const damaged = await quorate.fail(8, "snapshot", "status", root);
+  assert.match(damaged.stderr, /^(?![^]*upgrade Quorate)[^]*--to-rev 3/u);
+
+  const body = bytes.subarray(0, -32);
+  writeFileSync(last, Buffer.concat([body, createHash("sha256").update(body).digest()]));
+  const newer = await quorate.fail(8, "snapshot", "status", root);
+  assert.match(newer.stdout, /too new/u);
+  assert.match(newer.stderr, /^(?![^]*--to)[^]*upgrade Quorate/u);
+});
+
+test("snapshot status: a flipped bit in a full backup's version is damage, not a newer format", async (t) => {
+  const quorate = await LocalQuorate.prepare(t);
+  const root = join(quorate.stateHome, "archive");
+  writeArchive(root);
+  const [full = assert.fail()] = globSync(join(root, "**/full/*"));
+  writeFileSync(full, readFileSync(full).with(10, 1));
+  const { stdout, stderr } = await quorate.fail(8, "snapshot", "status", root);
+  assert.match(stdout, /damaged[^]*format 257/u);
+  assert.doesNotMatch(stderr, /upgrade Quorate/u);
 });

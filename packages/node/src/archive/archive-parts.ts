@@ -58,7 +58,9 @@ export async function readFullBackup(
     finishBackupContent(restorer ?? createRestorer(header), header);
     return header;
   } catch (error) {
-    return toProblem(fullBackup.name, fullBackup.index, error);
+    const problem = toProblem(fullBackup.name, fullBackup.index, error);
+    // The version in the preamble is read before any checksum, so it may just be damaged.
+    return decoder.header === null ? { ...problem, isNewerFormat: false } : problem;
   }
 }
 

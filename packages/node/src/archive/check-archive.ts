@@ -86,9 +86,8 @@ async function checkLineage(
     // `isGap` marks entries that were never archived, and makes the problem count as harmless. A
     // gap is harmless only if a later full backup let the replay continue past it, so clear the
     // flag otherwise.
-    problems: problems.filter(isRetained).map(({ name, what, index, isGap = false }) => ({
-      name,
-      what,
+    problems: problems.filter(isRetained).map(({ index, isGap = false, ...rest }) => ({
+      ...rest,
       index,
       isGap: isGap && index < lastReplayedIndex,
     })),
