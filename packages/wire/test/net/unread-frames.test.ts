@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { Duplex } from "node:stream";
 import { test } from "node:test";
+import { unpack } from "msgpackr";
+import { packFrame } from "../../src/protocol/codec/body-writer.ts";
 import { FramedSocket } from "../../src/net/framed-socket.ts";
 import { Pacer } from "../../src/net/flow/pacer.ts";
 import { ManualTime } from "../../../testkit/src/manual-time.ts";
@@ -85,4 +87,18 @@ test("Pacer: small frames in the backlog are copied, so they do not retain their
   pacer.setPacingSuspended(true);
 
   assert.ok(Buffer.concat(sent).subarray(-expected.length).equals(expected));
+});
+
+test("a frame with large nested values retains little more than its size, and the next frame none of that", () => {
+  for (const count of [1, 5]) {
+    const values = Array.from({ length: count }, (_, at) => Buffer.alloc(1_000_000, at + 1));
+    const frame = packFrame([1, values], 8_000_000);
+    assert.ok(frame.buffer.byteLength < 1.1 * frame.length);
+    assert.equal(packFrame([1], 100).buffer.byteLength, 64 * 1024);
+    assert.equal(Buffer.from(frame).readUInt32BE(0), frame.length - 4);
+    assert.deepEqual(
+      unpack(frame.subarray(4))[1].map((one: Uint8Array) => Buffer.from(one)),
+      values,
+    );
+  }
 });

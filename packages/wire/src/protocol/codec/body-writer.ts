@@ -14,6 +14,7 @@ import { PackedField } from "./packed-field.ts";
 const ZERO_COPY_MIN_BYTES: number = 64 * 1024;
 const ARENA_BYTES: number = 64 * 1024;
 const ALIGNMENT_BYTES = 8;
+const MSGPACK_NUMBER_MAX_BYTES = 9;
 const MSGPACK_BIN_16 = 0xc5;
 const MSGPACK_BIN_32 = 0xc6;
 
@@ -189,13 +190,17 @@ function measureFields(fields: readonly unknown[]): number {
  * `end` at once, because the next call overwrites them.
  */
 function pack(value: unknown): Arena {
-  // msgpackr starts each value at a multiple of 8 bytes, which would leave gaps between frames. So
-  // move its position back to the previous multiple. The bytes there are the tail of the previous
-  // frame, so tell msgpackr to skip them. Frames then stay adjacent, and a connection can write
-  // many as one buffer.
-  const previousFrameTailBytes = packr.position % ALIGNMENT_BYTES;
-  packr.position -= previousFrameTailBytes;
   try {
+    // msgpackr grows an arena to four times what it needs, whereas the memory budget charges an unsent
+    // frame by its length. So a large value gets an arena that fits.
+    const expectedBytes = estimateBytes(value);
+    if (expectedBytes > ARENA_BYTES) renewArena(expectedBytes + ARENA_BYTES);
+    // msgpackr starts each value at a multiple of 8 bytes, which would leave gaps between frames. So
+    // move its position back to the previous multiple. The bytes there are the tail of the previous
+    // frame, so tell msgpackr to skip them. Frames then stay adjacent, and a connection can write
+    // many as one buffer.
+    const previousFrameTailBytes = packr.position % ALIGNMENT_BYTES;
+    packr.position -= previousFrameTailBytes;
     const options =
       REUSE_BUFFER_MODE | RESERVE_START_SPACE | (previousFrameTailBytes + FRAME_PREFIX_BYTES);
     const arena = packr.pack(value, options) as Arena;
@@ -211,8 +216,17 @@ function pack(value: unknown): Arena {
   }
 }
 
-function renewArena(): void {
-  packr.useBuffer(Buffer.allocUnsafeSlow(ARENA_BYTES));
+function renewArena(bytes = ARENA_BYTES): void {
+  packr.useBuffer(Buffer.allocUnsafeSlow(bytes));
+}
+
+/** An upper bound on the packed size, apart from the content of strings and maps. */
+function estimateBytes(value: unknown): number {
+  let bytes = MSGPACK_NUMBER_MAX_BYTES;
+  if (typeof value !== "object") return bytes;
+  if (value instanceof Uint8Array) return bytes + value.length;
+  if (Array.isArray(value)) for (const child of value) bytes += estimateBytes(child);
+  return bytes;
 }
 
 function isSentWithoutCopy(field: unknown): field is Uint8Array | ByteParts {
