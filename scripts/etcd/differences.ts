@@ -80,6 +80,11 @@ export const DIFFERENCES = {
     "Watches",
     "At a start revision below an automatic compaction, a put has no `prev_kv`, and a delete cancels a watch with `prev_kv`. At the compacted revision itself, neither has it, as in etcd.",
   ],
+  // A watch gets the same events before and after a compaction.
+  compactedPut: [
+    "Watches",
+    "If the compacted revision itself puts a key and then deletes it, a watch gets both events. etcd sends only the delete.",
+  ],
   // The stream survives an election.
   leaderlessWatch: [
     "Watches",

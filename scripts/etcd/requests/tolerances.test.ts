@@ -58,3 +58,17 @@ test("etcd comparison: Quorate may batch watch events differently, but must not 
   assert.equal(namesFor(response(5, 5) + response(6, 5, 6)), null);
   assert.equal(namesFor(response(5, 5, 5, 6)), null);
 });
+
+test("etcd comparison: only etcd may omit a put, and only one that the watch's start revision also deletes", () => {
+  const put = (key: string): Fields => ({ kv: { key, create_revision: "2", mod_revision: "5" } });
+  const deleted = { type: "DELETE", kv: { key: "a", mod_revision: "5" } };
+  const response = (events: Fields[]): string =>
+    `${JSON.stringify({ header: { revision: "5" }, events })}\n`;
+  const namesFor = (startRevision: number, theirs: Fields[], ours: Fields[]): string[] | null =>
+    namesOf("Watch", { createRequest: { startRevision } }, response(theirs), response(ours));
+  assert.equal(namesFor(5, [deleted], [put("a"), deleted])?.includes("compactedPut"), true);
+  assert.equal(namesFor(5, [deleted], [deleted, put("a")]), null);
+  assert.equal(namesFor(4, [deleted], [put("a"), deleted]), null);
+  assert.equal(namesFor(5, [deleted], [put("b"), deleted]), null);
+  assert.equal(namesFor(5, [put("a"), deleted], [deleted]), null);
+});

@@ -65,6 +65,7 @@ const REWRITES: readonly (readonly [DifferenceName, Rewrite])[] = [
   ["errorOrder", withOneRevisionError],
   ["sortTies", (text, { message }) => withOrderedTies(text, message)],
   ["eventBatches", withOneEventPerLine],
+  ["compactedPut", withoutCompactedPuts],
   [
     "compactedWatch",
     replaceRule(
@@ -74,6 +75,18 @@ const REWRITES: readonly (readonly [DifferenceName, Rewrite])[] = [
     ),
   ],
 ];
+
+/** At a watch's start revision, drops a put that etcd lacks if that revision then deletes its key. */
+function withoutCompactedPuts(text: string, { message }: EtcdRequest, etcdReply: string): string {
+  const start = Number((message["createRequest"] as Fields | undefined)?.["startRevision"]);
+  return text.replaceAll(
+    /^.*"events":\[\{("kv":\{("key":"[^"]*"),"create_revision":"\d+","mod_revision":"(\d+)").*\n/gmu,
+    (line, ...[put, key, revision, offset]: [string, string, string, number]) => {
+      const isDeleted = text.includes(`"kv":{${key},"mod_revision":"${revision}"}`, offset);
+      return Number(revision) === start && isDeleted && !etcdReply.includes(`{${put}`) ? "" : line;
+    },
+  );
+}
 
 /** Keeps the code and the message, which each version of the gateway names in its own way. */
 function withCommonErrorFields(text: string): string {
