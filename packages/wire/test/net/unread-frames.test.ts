@@ -102,3 +102,9 @@ test("a frame with large nested values retains little more than its size, and th
     );
   }
 });
+
+test("a small frame gets no large arena, even with many values or after a failed large one", () => {
+  assert.throws(() => packFrame([1, Symbol("bad"), [Buffer.alloc(1e6)]], 8e6), TypeError);
+  const numbers = Array.from({ length: 10_000 }, (_, at) => at);
+  assert.equal(packFrame([1, numbers], 8e6).buffer.byteLength, 64 * 1024);
+});

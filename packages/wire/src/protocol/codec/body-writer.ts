@@ -14,7 +14,6 @@ import { PackedField } from "./packed-field.ts";
 const ZERO_COPY_MIN_BYTES: number = 64 * 1024;
 const ARENA_BYTES: number = 64 * 1024;
 const ALIGNMENT_BYTES = 8;
-const MSGPACK_NUMBER_MAX_BYTES = 9;
 const MSGPACK_BIN_16 = 0xc5;
 const MSGPACK_BIN_32 = 0xc6;
 
@@ -210,6 +209,7 @@ function pack(value: unknown): Arena {
     if (arena.length > 2 * ARENA_BYTES) renewArena();
     return arena;
   } catch (error) {
+    renewArena();
     throw new TypeError(`a field cannot be encoded as MessagePack: ${String(error)}`, {
       cause: error,
     });
@@ -220,13 +220,19 @@ function renewArena(bytes = ARENA_BYTES): void {
   packr.useBuffer(Buffer.allocUnsafeSlow(bytes));
 }
 
-/** An upper bound on the packed size, apart from the content of strings and maps. */
+/** A close upper bound on the packed size, apart from the content of strings and maps. */
 function estimateBytes(value: unknown): number {
-  let bytes = MSGPACK_NUMBER_MAX_BYTES;
-  if (typeof value !== "object") return bytes;
-  if (value instanceof Uint8Array) return bytes + value.length;
-  if (Array.isArray(value)) for (const child of value) bytes += estimateBytes(child);
+  if (typeof value === "number") return numberBytes(value);
+  if (value instanceof Uint8Array) return 1 + numberBytes(value.length) + value.length;
+  if (!Array.isArray(value)) return 1;
+  let bytes = 2 + numberBytes(value.length);
+  for (const child of value) bytes += estimateBytes(child);
   return bytes;
+}
+
+function numberBytes(value: number): number {
+  if (value >>> 0 !== value) return 9;
+  return value < 0x80 ? 1 : value <= 0xffff ? 3 : 5;
 }
 
 function isSentWithoutCopy(field: unknown): field is Uint8Array | ByteParts {
