@@ -101,13 +101,18 @@ test("snapshot status: a segment in a newer format asks for an upgrade, unless i
   assert.match(newer.stderr, /^(?![^]*--to)[^]*upgrade Quorate/u);
 });
 
-test("snapshot status: a flipped bit in a full backup's version is damage, not a newer format", async (t) => {
+test("snapshot status: a full backup in a newer format asks for an upgrade, unless its checksum is wrong", async (t) => {
   const quorate = await LocalQuorate.prepare(t);
   const root = join(quorate.stateHome, "archive");
   writeArchive(root);
   const [full = assert.fail()] = globSync(join(root, "**/full/*"));
   writeFileSync(full, readFileSync(full).with(10, 1));
   const { stdout, stderr } = await quorate.fail(8, "snapshot", "status", root);
-  assert.match(stdout, /damaged[^]*format 257/u);
+  assert.match(stdout, /damaged[^]*SHA-256/u);
   assert.doesNotMatch(stderr, /upgrade Quorate/u);
+
+  const body = readFileSync(full).subarray(0, -32);
+  writeFileSync(full, Buffer.concat([body, createHash("sha256").update(body).digest()]));
+  const newer = await quorate.fail(8, "snapshot", "status", root);
+  assert.match(newer.stderr, /format 257[^]*upgrade Quorate/u);
 });

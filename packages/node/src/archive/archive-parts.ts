@@ -58,9 +58,7 @@ export async function readFullBackup(
     finishBackupContent(restorer ?? createRestorer(header), header);
     return header;
   } catch (error) {
-    const problem = toProblem(fullBackup.name, fullBackup.index, error);
-    // The version in the preamble is read before any checksum, so it may just be damaged.
-    return decoder.header === null ? { ...problem, isNewerFormat: false } : problem;
+    return toProblem(fullBackup.name, fullBackup.index, error);
   }
 }
 

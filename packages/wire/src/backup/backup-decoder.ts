@@ -33,6 +33,8 @@ export class BackupDecoder {
    */
   #buffered: Buffer = Buffer.alloc(0);
   #header: BackupHeader | null = null;
+  /** Set if the preamble names another format. Only the checksum can tell that from damage. */
+  #unknownVersion: number | null = null;
   #emittedContentBytes = 0;
   #receivedBytes = 0;
 
@@ -44,7 +46,7 @@ export class BackupDecoder {
     this.#onContent = onContent;
   }
 
-  /** Null until enough bytes have arrived. */
+  /** Null until enough bytes have arrived, and always for an unknown format. */
   get header(): BackupHeader | null {
     return this.#header;
   }
@@ -57,7 +59,8 @@ export class BackupDecoder {
    */
   write(chunk: Uint8Array): void {
     this.#receivedBytes += chunk.length;
-    const afterHeader = this.#header === null ? this.#readPreambleAndHeader(chunk) : chunk;
+    const needsHeader = this.#header === null && this.#unknownVersion === null;
+    const afterHeader = needsHeader ? this.#readPreambleAndHeader(chunk) : chunk;
     if (afterHeader === null) return;
     const buffered = this.#buffered;
     const contentBytes = Math.max(
@@ -77,6 +80,13 @@ export class BackupDecoder {
   finish(): BackupSummary {
     const [header, trailer] = [this.#header, this.#buffered.subarray(-TRAILER_BYTES)];
     if (this.#receivedBytes === 0) throw new BackupError("incomplete", "it is empty");
+    if (this.#unknownVersion !== null) {
+      this.#verifyHash(this.#buffered);
+      throw new BackupError(
+        "unsupportedVersion",
+        `it has format ${this.#unknownVersion}, and this version of Quorate reads format ${FORMAT_VERSION}`,
+      );
+    }
     if (header === null || trailer.length < TRAILER_BYTES || !matchesMagic(trailer, END_MAGIC)) {
       throw new BackupError("incomplete", "it does not end with a trailer, so it is incomplete");
     }
@@ -94,14 +104,21 @@ export class BackupDecoder {
       throw damagedBackupError("its size differs from the size in its trailer");
     }
     this.#emitContent(tail.subarray(0, remainingContentBytes));
-    const hash = this.#hash.update(padding).update(trailer.subarray(0, HASH_OFFSET)).digest();
-    if (!hash.equals(trailer.subarray(HASH_OFFSET))) {
-      throw damagedBackupError("its SHA-256 does not match");
-    }
+    const hash = this.#verifyHash(this.#buffered.subarray(remainingContentBytes));
     return { id: hash.toString("hex"), header, contentBytes, sizeBytes: this.#receivedBytes };
   }
 
-  /** Returns the bytes after the header, or null if it is still incomplete. */
+  /** `rest` is the end of the backup, from the first byte that has not been hashed. */
+  #verifyHash(rest: Buffer): Buffer {
+    const hashBytes = TRAILER_BYTES - HASH_OFFSET;
+    const hash = this.#hash.update(rest.subarray(0, -hashBytes)).digest();
+    if (!hash.equals(rest.subarray(-hashBytes))) {
+      throw damagedBackupError("its SHA-256 does not match");
+    }
+    return hash;
+  }
+
+  /** Returns the bytes that it did not consume, or null if the header is still incomplete. */
   #readPreambleAndHeader(chunk: Uint8Array): Uint8Array | null {
     const bytes = Buffer.concat([this.#buffered, chunk]);
     this.#buffered = bytes;
@@ -109,10 +126,9 @@ export class BackupDecoder {
     if (bytes.length < PREAMBLE_BYTES) return null;
     const version = bytes.readUInt32BE(8);
     if (version !== FORMAT_VERSION) {
-      throw new BackupError(
-        "unsupportedVersion",
-        `it has format ${version}, and this version of Quorate reads format ${FORMAT_VERSION}`,
-      );
+      this.#unknownVersion = version;
+      this.#buffered = Buffer.alloc(0);
+      return bytes;
     }
     const headerBytes = bytes.readUInt32BE(12);
     if (headerBytes > HEADER_MAX_BYTES) throw damagedBackupError("its header is too large");
@@ -128,7 +144,7 @@ export class BackupDecoder {
     if (content.length === 0) return;
     this.#hash.update(content);
     this.#emittedContentBytes += content.length;
-    this.#onContent(content);
+    if (this.#unknownVersion === null) this.#onContent(content);
   }
 }
 

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -110,16 +111,27 @@ test("a padded backup with a changed byte is refused", () => {
   }
 });
 
-test("the backup decoder detects non-backup files and newer formats, and ignores unknown header fields", () => {
+test("the backup decoder detects non-backup files, and ignores unknown header fields", () => {
   assert.throws(() => decode(Buffer.from('{"key":"a"}')), { code: "foreign" });
   assert.throws(() => decode(gzipSync(encode())), /gzip: decompress it/u);
   const ofEtcd = Buffer.concat([Buffer.alloc(16), Buffer.from("edda0ced", "hex")]);
   assert.throws(() => decode(ofEtcd), /a snapshot of etcd/u);
-  const newer = encode();
-  newer.writeUInt32BE(2, 8);
-  assert.throws(() => decode(newer), { code: "unsupportedVersion" });
   const extended = { ...header, note: "later" };
   assert.deepEqual(decode(encode(extended)).summary.header, header);
+});
+
+test("a backup with an unknown version is newer if its checksum holds, is otherwise damaged, and yields no content", () => {
+  const changed = encode();
+  changed.writeUInt32BE(2, 8);
+  const body = Buffer.concat([changed.subarray(0, 12), Buffer.alloc(2000, "another layout")]);
+  const newer = Buffer.concat([body, createHash("sha256").update(body).digest()]);
+  for (const step of [1, 15, 16, 17, 600, 5000]) {
+    assert.throws(() => decode(newer, step), { code: "unsupportedVersion", message: /format 2/u });
+    for (const bytes of [changed, newer.subarray(0, -1), newer.subarray(0, 16)]) {
+      assert.throws(() => decode(bytes, step), { code: "damaged" });
+    }
+  }
+  new BackupDecoder(() => assert.fail("it yielded content")).write(newer);
 });
 
 test("a saved backup file has mode 0600 and can be read back", async (t) => {
