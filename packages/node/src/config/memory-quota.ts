@@ -76,7 +76,7 @@ export function clientBudgetFor(limitBytes: number, quotaBytes: number): number 
 /**
  * How far V8 lets the heap and its buffers grow between full garbage collections, in percent. With
  * 300% growth, uncollected garbage can reach three times the memory allowed for clients. That would
- * exceed a small memory limit, so smaller limits get a lower percentage. Under 512 MiB, a flooded
+ * exceed a small memory limit, so smaller limits get a lower percentage. With 512 MiB, a flooded
  * node has about 150 MiB of live heap and buffers beside its store, and no room to double that.
  */
 export function heapGrowthPercent(limitBytes: number): number {
