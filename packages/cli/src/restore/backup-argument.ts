@@ -143,7 +143,11 @@ export function toUnreadableBackupError(path: string, error: unknown): unknown {
   if (!(error instanceof BackupError)) return error;
   return new CommandError("failed", `cannot restore ${path}: ${error.message}`, {
     why: ["nothing was restored"],
-    try: ["quorate snapshot status FILE   (checks another backup)"],
+    try: [
+      error.code === "unsupportedVersion"
+        ? "upgrade Quorate, and repeat this command"
+        : "quorate snapshot status FILE   (checks another backup)",
+    ],
     cause: error,
   });
 }

@@ -101,7 +101,7 @@ test("snapshot status: a segment in a newer format asks for an upgrade, unless i
   assert.match(newer.stderr, /^(?![^]*--to)[^]*upgrade Quorate/u);
 });
 
-test("snapshot status: a full backup in a newer format asks for an upgrade, unless its checksum is wrong", async (t) => {
+test("a full backup in a newer format asks for an upgrade, unless its checksum is wrong", async (t) => {
   const quorate = await LocalQuorate.prepare(t);
   const root = join(quorate.stateHome, "archive");
   writeArchive(root);
@@ -110,9 +110,11 @@ test("snapshot status: a full backup in a newer format asks for an upgrade, unle
   const { stdout, stderr } = await quorate.fail(8, "snapshot", "status", root);
   assert.match(stdout, /damaged[^]*SHA-256/u);
   assert.doesNotMatch(stderr, /upgrade Quorate/u);
+  assert.match((await quorate.fail(1, "up", "--from", full)).stderr, /another backup/u);
 
   const body = readFileSync(full).subarray(0, -32);
   writeFileSync(full, Buffer.concat([body, createHash("sha256").update(body).digest()]));
   const newer = await quorate.fail(8, "snapshot", "status", root);
   assert.match(newer.stderr, /format 257[^]*upgrade Quorate/u);
+  assert.match((await quorate.fail(1, "up", "--from", full)).stderr, /upgrade Quorate/u);
 });

@@ -123,7 +123,7 @@ async function lacksApplication(
   return (await readBackupHeader(target, backup.name))?.hasApplication === false;
 }
 
-/** Reads only the start of the file. Null if that is damaged. */
+/** Stops reading once it has the header. Null if that is damaged or in a newer format. */
 async function readBackupHeader(target: ArchiveTarget, name: string): Promise<BackupHeader | null> {
   const decoder = new BackupDecoder();
   try {
