@@ -114,7 +114,7 @@ export function decodeEtcd(document: unknown, isFormatExplicit: boolean): Decode
       throw notEtcdKeysError(`it has the field ${JSON.stringify(unknownField)}`);
     }
     if ((document["kvs"] ?? null) === null) {
-      if (Number(document["count"] ?? 0) > 0) {
+      if (toNumber(document["count"] ?? 0) > 0) {
         throw notEtcdKeysError("it has only the number of keys");
       }
       return { keys: [], notes: ["the input has no keys: etcdctl found none"] };
@@ -124,7 +124,7 @@ export function decodeEtcd(document: unknown, isFormatExplicit: boolean): Decode
     validatedKeyLine(
       decodeBase64Field("key", key),
       decodeBase64Field("value", value ?? ""),
-      Number(lease ?? 0) !== 0,
+      toNumber(lease ?? 0) !== 0,
     ),
   );
   if (!isFormatExplicit && keys.length > 0 && keys.every(({ value }) => value.length === 0)) {
@@ -133,6 +133,15 @@ export function decodeEtcd(document: unknown, isFormatExplicit: boolean): Decode
     });
   }
   return { keys, notes: truncationNotes(document) };
+}
+
+/** `Number` alone throws for an object that has a field named `toString`. */
+function toNumber(field: unknown): number {
+  try {
+    return Number(field);
+  } catch {
+    return NaN;
+  }
 }
 
 function notEtcdKeysError(why: string): CommandError {

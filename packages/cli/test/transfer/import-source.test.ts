@@ -81,6 +81,15 @@ test("import: incomplete etcd output, as from --limit or --keys-only, causes a w
   ]);
 });
 
+test("import: an object in place of a number reads the same if it has a field named toString", async () => {
+  for (const document of [etcd(',"count":FIELD'), ETCD.replace("7587848943239472901", "FIELD")]) {
+    const expected = await read(document.replace("FIELD", '{"other":1}'));
+    for (const field of ['{"toString":1}', '[{"toString":1}]']) {
+      assert.deepEqual(await read(document.replace("FIELD", field)), expected);
+    }
+  }
+});
+
 test("import: accepts etcd output that is a single line of several megabytes", async () => {
   const value = Buffer.alloc(1024 * 1024, "v").toString("base64");
   const kvs = ["YQ==", "Yg==", "Yw==", "ZA==", "ZQ=="].map((key) => ({ key, value }));
