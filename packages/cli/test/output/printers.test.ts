@@ -201,6 +201,8 @@ test("logs: a JSON record is formatted as time, level, message and fields, and o
   );
   assert.equal(formatLogLine("    at main.ts:3:7"), "    at main.ts:3:7");
   assert.equal(formatLogLine("42"), "42");
+  // An application may print JSON of its own.
+  for (const line of ["[ 1, 2 ]", '{"a":1}']) assert.equal(formatLogLine(line), line);
 });
 
 test("progressDuring erases its progress text even if the work fails", async () => {

@@ -39,6 +39,7 @@ export function formatLogLine(line: string, detail: "full" | "brief" = "full"): 
     return visibleLines(line);
   }
   const level = record["level"];
+  if (level === undefined) return visibleLines(line);
   const levelName =
     typeof level === "number" ? (LEVELS[level] ?? String(level)) : formatField(level);
   const message = record["msg"];
