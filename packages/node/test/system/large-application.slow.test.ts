@@ -16,8 +16,6 @@ const STATE_BYTES = 500e6;
 const PAGES = 25_000;
 /** Up to 200 commands, or 4 MB, a second. */
 const [BURST, BURST_MS, COMMAND_BYTES] = [10, 50, 20_000];
-/** The leader may already be taking its next snapshot when d joins, and may finish that first. */
-const LOADS_MAX = 2;
 const LONG_TIMEOUT = { timeoutMs: 120_000 };
 const skip = process.env["QUORATE_LONG_TESTS"] !== "1" && "npm run prove -- large-state";
 
@@ -78,7 +76,7 @@ test(
     // The log is cut only once a saved snapshot is durable and checked. Until then, d would replay it.
     await sendUntil((all) => all.slice(0, 3).every(({ firstLogIndex }) => firstLogIndex > 1));
     await client.changeMembers({ kind: "add", id: "d", address: d, asLearner: true }, LONG_TIMEOUT);
-    await sendUntil((all) => isLevel(all) || all.some(({ loads }) => loads > LOADS_MAX));
+    await sendUntil((all) => isLevel(all) || all.some(({ loads }) => loads > 1));
     await sendUntil((all) => all.slice(0, 3).every(({ saves }) => saves >= 2));
     t.diagnostic(`${sent} commands, from term ${term}`);
     await until("equal states", async () => isLevel(await reports()));
@@ -89,11 +87,10 @@ test(
     }));
     for (const end of ends) t.diagnostic(JSON.stringify(end));
     assert.deepEqual(
-      ends.map(({ loads }) => loads > 0),
-      [false, false, false, true],
+      ends.map(({ loads }) => loads),
+      [0, 0, 0, 1],
     );
     for (const end of ends) {
-      assert.ok(end.loads <= LOADS_MAX, `${end.loads} snapshots were loaded`);
       assert.deepEqual([end.term, end.stateBytes], [term, STATE_BYTES]);
       assert.ok(
         end.peakBytes < 2 * STATE_BYTES + end.idleBytes,
