@@ -59,6 +59,8 @@ export class DriverSnapshots {
   /** The last index and term of the snapshot that is on disk. */
   #storedPoint: SnapshotPoint;
   #storedBytes: number;
+  /** The snapshot that this node finished last. Storage may not have recorded it yet. */
+  #lastTaken = { index: 0, bytes: 0 };
   /**
    * The last index and term of a received snapshot that is not yet loaded into the state machine.
    * Loading starts once storage has durably recorded that snapshot as the current one.
@@ -101,7 +103,7 @@ export class DriverSnapshots {
       clock,
       random: options.random,
       triggerLogBytes: options.triggerLogBytes,
-      latestSnapshotBytes: () => this.#storedBytes,
+      latestSnapshotBytes: () => this.#latestBytes,
       catchUpSnapshotBytes: () => this.#sender.catchUpSnapshotBytes,
       onTaken: (name, work) => this.#onTaken(name, work),
       onRejected: (name, reason) => this.#reportRejection(null, name, reason),
@@ -255,6 +257,12 @@ export class DriverSnapshots {
     this.#restorer.stop();
   }
 
+  /** If the state has grown, the stored snapshot's size would make the next one due too early. */
+  get #latestBytes(): number {
+    const { index, bytes } = this.#lastTaken;
+    return index > this.#storedPoint.lastIncludedIndex ? bytes : this.#storedBytes;
+  }
+
   #startIfDue(): void {
     if (this.#options.stateMachine.isMidEntry === true) return;
     if (this.#pendingInstall === null) this.#taker.startIfDue();
@@ -263,6 +271,7 @@ export class DriverSnapshots {
   #onTaken(name: SnapshotName, work: SnapshotWork): boolean {
     const { core, observer, onInput, diskSpace } = this.#options;
     if (core.snapshotTaken(name.lastIncludedIndex, diskSpace?.keepsTrailing) === null) return false;
+    this.#lastTaken = { index: name.lastIncludedIndex, bytes: work.bytes };
     observer.onSnapshotTaken?.(name, work);
     onInput();
     return true;

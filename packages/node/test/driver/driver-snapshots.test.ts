@@ -118,6 +118,23 @@ test("snapshots: a node takes a snapshot and compacts its log once enough entrie
   assert.deepEqual(cluster.told, [`n1: taken ${snapshotIndex}`]);
 });
 
+test("snapshots: the next one is due at a quarter of the last one's size, even before storage has recorded it", () => {
+  for (const [growthKib, snapshots] of [
+    [250, 1],
+    [260, 2],
+  ] as const) {
+    const cluster = new SnapshotCluster(["n1"], { snapshotLogBytes: 64 * KIB });
+    const { driver } = cluster.start("n1");
+    cluster.fileDelayUs = () => 5000;
+    cluster.write(1, 1024 * KIB);
+    cluster.write(1, growthKib * KIB);
+    assert.equal(driver.view().snapshotIndex, 0, "the first snapshot is still being written");
+    cluster.logDelayUs = 50_000;
+    cluster.runFor(1000);
+    assert.equal(eventsWith(cluster, "taken").length, snapshots, `after ${growthKib} KiB`);
+  }
+});
+
 test("snapshots: writes continue while a snapshot is being taken, and are not included in it", () => {
   const cluster = new SnapshotCluster(["n1"], { snapshotLogBytes: 1024 * KIB });
   const { driver } = cluster.start("n1");

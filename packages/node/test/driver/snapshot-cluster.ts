@@ -166,6 +166,8 @@ export class SnapshotCluster {
   loses: (from: NodeId, to: NodeId, message: RaftMessage) => boolean = () => false;
   /** The duration of one operation on a snapshot file. */
   fileDelayUs: (id: NodeId) => number = () => DISK_US;
+  /** The duration of one write to the log. */
+  logDelayUs: number = DISK_US;
   /** What one event loop iteration takes. */
   turnUs: (id: NodeId) => number = () => 0;
   readonly #options: SnapshotClusterOptions;
@@ -204,7 +206,7 @@ export class SnapshotCluster {
     const driver = new RaftDriver<number>({
       config: { ...RAFT_DEFAULTS, trailingEntries: 2, ...raft, nodeId: id },
       tickIntervalMs: TICK_MS,
-      storage: this.#storage(disk, (done) => after(DISK_US, done)),
+      storage: this.#storage(disk, (done) => after(this.logDelayUs, done)),
       transport: this.#transport(id),
       clock: process,
       random: new SeededRandom(`${id} ${this.told.length}`),
