@@ -2,8 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crc32 } from "node:zlib";
 import { sampled } from "@quorate/testkit/scale";
+import type { BackupHeader } from "@quorate/wire/backup";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { KvSnapshotError } from "../../src/kv/encoding/snapshot-error.ts";
+import { finishBackupContent } from "../../src/kv/snapshot/backup-content.ts";
+import { KvRestorer } from "../../src/kv/snapshot/kv-restorer.ts";
 import type { StateSnapshot } from "../../src/ports/state-machine.ts";
 import { InvariantError } from "../../src/raft/index.ts";
 import {
@@ -347,4 +350,24 @@ test("KvSnapshot: a second snapshot can be opened only after the first is releas
   first.release();
   assert.equal(first.read(10), null);
   machine.snapshot().release();
+});
+
+test("a backup whose content has an unknown format asks for a newer version, and a damaged one does not", () => {
+  const machine = new KvStateMachine();
+  const stream = Buffer.from(readAll(machine.snapshot()));
+  const finish = (content: Uint8Array): void => {
+    const restorer = new KvRestorer(() => {});
+    restorer.write(content);
+    finishBackupContent(restorer, { stateHash: machine.stateHash() } as BackupHeader);
+  };
+  finish(stream);
+  assert.throws(() => finish(stream.subarray(0, -1)), {
+    code: "damaged",
+    message: /^(?!.*newer)/u,
+  });
+  stream.writeUInt32BE(1000, 4);
+  assert.throws(() => finish(stream), {
+    code: "unsupportedVersion",
+    message: /needs a newer version/u,
+  });
 });

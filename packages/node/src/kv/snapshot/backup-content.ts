@@ -17,6 +17,10 @@ export function finishBackupContent(restorer: KvRestorer, header: BackupHeader):
   } catch (cause) {
     if (!(cause instanceof KvSnapshotError)) throw cause;
     const code = cause.code === "unsupportedVersion" ? cause.code : "damaged";
-    throw new BackupError(code, `its content cannot be loaded: ${cause.message}`, { cause });
+    // Only the message reaches the user when a node refuses a restore.
+    const remedy = code === "damaged" ? "" : ", so it needs a newer version of Quorate";
+    throw new BackupError(code, `its content cannot be loaded: ${cause.message}${remedy}`, {
+      cause,
+    });
   }
 }
