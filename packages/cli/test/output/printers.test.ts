@@ -202,7 +202,10 @@ test("logs: a JSON record is formatted as time, level, message and fields, and o
   assert.equal(formatLogLine("    at main.ts:3:7"), "    at main.ts:3:7");
   assert.equal(formatLogLine("42"), "42");
   // An application may print JSON of its own.
-  for (const line of ["[ 1, 2 ]", '{"a":1}']) assert.equal(formatLogLine(line), line);
+  for (const line of ["[ 1, 2 ]", '{"a":1}', '{"level":"error","msg":{"code":7}}']) {
+    assert.equal(formatLogLine(line), line);
+  }
+  assert.match(formatLogLine(JSON.stringify({ level: 30, time: "\u001B[31mx" })), /^[ -~]+ info/u);
 });
 
 test("progressDuring erases its progress text even if the work fails", async () => {

@@ -15,7 +15,9 @@ const OMITTED_FIELDS = new Set(["level", "time", "msg", "pid", "hostname", "node
 function formatTime(value: unknown): string {
   if (typeof value !== "number" && typeof value !== "string") return "-";
   const time = new Date(value);
-  return Number.isNaN(time.getTime()) ? String(value) : time.toISOString().slice(11, 23);
+  return Number.isNaN(time.getTime())
+    ? visibleText(String(value))
+    : time.toISOString().slice(11, 23);
 }
 
 function formatField(value: unknown): string {
@@ -38,20 +40,16 @@ export function formatLogLine(line: string, detail: "full" | "brief" = "full"): 
   } catch {
     return visibleLines(line);
   }
-  const level = record["level"];
-  if (level === undefined) return visibleLines(line);
+  const { level, msg: message = "" } = record;
+  if (level === undefined || typeof message !== "string") return visibleLines(line);
   const levelName =
     typeof level === "number" ? (LEVELS[level] ?? String(level)) : formatField(level);
-  const message = record["msg"];
   const isBrief = detail === "brief" && ("event" in record || levelName === "info");
   const isShown = (name: string): boolean => (isBrief ? name === "pid" : !OMITTED_FIELDS.has(name));
   const fields = Object.entries(record)
     .filter(([name, value]) => isShown(name) && value !== undefined)
     .map(([name, value]) => `${visibleText(name)}=${formatField(value)}`);
-  return [
-    formatTime(record["time"]),
-    levelName.padEnd(5),
-    typeof message === "string" ? visibleText(message) : "",
-    ...fields,
-  ].join(" ");
+  return [formatTime(record["time"]), levelName.padEnd(5), visibleText(message), ...fields].join(
+    " ",
+  );
 }
