@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 
 import { until } from "@quorate/testkit/eventually";
-import { runApplication } from "./application.ts";
+import { packageFolder, runApplication } from "./application.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 import { ManualShell } from "./manual-shell.ts";
 import { programsOf, REPOSITORY, shellExamplesOf } from "./manual.ts";
@@ -81,7 +81,9 @@ test("up --secure --app: the 'user add' command that 'up' suggests creates a use
 });
 
 test(`${PAGE}: the example tests pass`, async (t) => {
-  const [ledger = "", source = "", migration = "", ...others] = programsOf(PAGE);
+  // The example for Vitest runs in scripts/compatibility.ts, and the next test has the two after it.
+  const [ledger = "", source = "", _vitest, _seats, _loop, migration = "", ...others] =
+    programsOf(PAGE);
   assert.equal(
     ledger.trim(),
     readFileSync(LEDGER, "utf8")
@@ -92,6 +94,27 @@ test(`${PAGE}: the example tests pass`, async (t) => {
   const program = source.replace('"docs/examples/ledger.ts"', JSON.stringify(LEDGER));
   assert.deepEqual(await runApplication(t, program, 0), [0, "", ""]);
   assert.deepEqual(await runApplication(t, migration, 0), [0, "", ""]);
+});
+
+test(`${PAGE}: a hold expires, also if the loop was waiting for a later one`, async (t) => {
+  const [seats = "", loop = ""] = programsOf(PAGE).slice(3);
+  const app = join(packageFolder(t), "seats.mts");
+  writeFileSync(app, seats);
+  const program = `${loop}
+    import assert from "node:assert/strict";
+    import { startCluster } from "quorate/node";
+    await using cluster = await startCluster({ size: 1, settings: { app: ${JSON.stringify(app)} } });
+    const [hall, stop] = [cluster.client.application(), new AbortController()];
+    const expiring = expireHolds(cluster.client, stop.signal);
+    await hall.apply("hold", { seat: "late", forMs: 3_600_000 });
+    for (const seat of ["a", "b"]) {
+      await hall.apply("hold", { seat, forMs: 100 });
+      await hall.query("free", seat, { waitMs: Infinity });
+    }
+    await assert.rejects(hall.apply("hold", { seat: "late", forMs: 1 }), { refusal: "held" });
+    stop.abort();
+    await expiring;`;
+  assert.deepEqual(await runApplication(t, program, 0), [0, "", ""]);
 });
 
 /** `move-leader` refuses a node that leads already. */
