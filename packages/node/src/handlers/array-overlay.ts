@@ -1,5 +1,5 @@
 import { notDataError } from "@quorate/wire";
-import { type Patch, spliceItems } from "./effects.ts";
+import { type Patch, spliceItems } from "./patches.ts";
 import { ProxyOverlay } from "./overlay.ts";
 
 /** An index of the base, or a value that the call has stored. */

@@ -1,8 +1,9 @@
 import { encodeTypedReply, flatten, type FlattenOptions } from "@quorate/wire";
 import { ArrayOverlay } from "./array-overlay.ts";
-import { encodeEffects, isCollection, isLeaf, type Leaf, type Place } from "./effects.ts";
+import { encodeEffects, type Place } from "./effects.ts";
 import { CollectionOverlay, ObjectOverlay } from "./keyed-overlay.ts";
 import type { Overlay, OverlayOwner } from "./overlay.ts";
+import { isCollection, isLeaf, type Leaf } from "./patches.ts";
 import { copyLeaf, itemsOf, StoredObjects } from "./stored-objects.ts";
 
 /**

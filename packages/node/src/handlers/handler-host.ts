@@ -38,7 +38,7 @@ export class HandlerHost {
     }
     const root = this.#copies[kind];
     if (root === null) return { kind: "stateLost" };
-    for (const effects of splitRecords(batch.effects)) applyEffects(root, effects);
+    applyEffects(root, splitRecords(batch.effects));
     const results: Uint8Array[] = [];
     const failures: Failures = [];
     let sizeBytes = 0;
@@ -83,7 +83,7 @@ export class HandlerHost {
       failures.push({ name: readCallName(call), stack: describeThrown(thrown) });
     }
     if (terms === null) return reply;
-    applyEffects(root, effects);
+    applyEffects(root, [effects]);
     return encodeOutcome(reply, effects);
   }
 

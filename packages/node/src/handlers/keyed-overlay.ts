@@ -1,5 +1,5 @@
 import { checkDataKey, notDataError, setOwn } from "@quorate/wire";
-import { isCollection, type Patch, valueAt } from "./effects.ts";
+import { hasKey, isCollection, type Patch, valueAt } from "./patches.ts";
 import { ProxyOverlay } from "./overlay.ts";
 
 interface KeyChanges {
@@ -58,9 +58,7 @@ abstract class KeyedOverlay<Base extends object> extends ProxyOverlay<Base> {
 
   /** Whether the base has the key, and the call has not removed it. */
   #keeps(key: unknown): boolean {
-    const { base } = this;
-    const isInBase = isCollection(base) ? base.has(key) : Object.hasOwn(base, key as string);
-    return isInBase && this.changes?.removed.has(key) !== true;
+    return hasKey(this.base, key) && this.changes?.removed.has(key) !== true;
   }
 }
 

@@ -1,6 +1,7 @@
 import { inspect } from "node:util";
 import { notDataError } from "@quorate/wire";
-import type { Patch, Place } from "./effects.ts";
+import type { Place } from "./effects.ts";
+import type { Patch } from "./patches.ts";
 
 /** What an overlay needs from the call that it belongs to. */
 export interface OverlayOwner {

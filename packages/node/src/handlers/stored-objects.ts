@@ -1,5 +1,5 @@
 import { dataKind, flatten, unflatten } from "@quorate/wire";
-import { applyPatch, isCollection, isLeaf, type Leaf, type Patch } from "./effects.ts";
+import { applyPatch, isCollection, isLeaf, type Leaf, type Patch } from "./patches.ts";
 
 /**
  * Remembers the contents of the objects that a handler puts into the state, and restores them after

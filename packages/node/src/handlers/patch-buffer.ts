@@ -1,0 +1,101 @@
+import { applyPatch, type ArrayPatch, hasKey, type KeyPatch, type Patch, spliceItems, valueAt } from "./patches.ts";
+
+const CHUNK_ITEMS = 2048;
+/** Splitting an array and joining it again costs about as much as moving its items this often. */
+const MOVES_BEFORE_SPLIT = 16;
+const ADDED_MAX_KEYS = 1024;
+
+/**
+ * Applies a series of patches in a time that hardly depends on the size of their targets. Applied
+ * directly, each splice would move an array's later items. And a key that is deleted and stored again
+ * leaves a tombstone in V8's hash table each time, which all later lookups of that key must pass.
+ *
+ * Until {@link flush}, the targets must be read through {@link valueAt}.
+ */
+export class PatchBuffer {
+  readonly #moveCounts = new Map<object, number>();
+  readonly #chunks = new Map<unknown[], unknown[][]>();
+  /** The keys that come after the target's own. A small table drops its tombstones often. */
+  readonly #added = new Map<object, Map<unknown, unknown>>();
+
+  valueAt(container: object, key: unknown): unknown {
+    const chunks = this.#chunks.get(container as unknown[]);
+    if (chunks !== undefined) {
+      const [at, offset] = locate(chunks, key as number);
+      return chunks[at]?.[offset];
+    }
+    const added = this.#added.get(container);
+    return valueAt(added?.has(key) === true ? added : container, key);
+  }
+
+  apply(patch: Patch): void {
+    if (patch.length === 4) this.#splice(patch);
+    else if (patch.length === 3) this.#patchKeys(patch);
+    else applyPatch(patch);
+  }
+
+  /** Call once, after the last patch. */
+  flush(): void {
+    for (const [target, added] of this.#added) applyPatch([target, [], added]);
+    for (const [array, chunks] of this.#chunks) {
+      let length = 0;
+      for (const chunk of chunks) for (const item of chunk) array[length++] = item;
+      array.length = length;
+    }
+  }
+
+  #patchKeys(patch: KeyPatch): void {
+    const [target, removed, stored] = patch;
+    let added = this.#added.get(target);
+    if (added === undefined) {
+      if (removed?.length === 0) return applyPatch(patch);
+      this.#added.set(target, (added = new Map()));
+    }
+    applyPatch([added, removed, new Map()]);
+    const replaced = new Map<unknown, unknown>();
+    applyPatch([target, removed, replaced]);
+    for (const [key, value] of stored) (hasKey(target, key) ? replaced : added).set(key, value);
+    applyPatch([target, [], replaced]);
+    if (added.size < ADDED_MAX_KEYS) return;
+    applyPatch([target, [], added]);
+    added.clear();
+  }
+
+  #splice(patch: ArrayPatch): void {
+    const [array, start, count, items] = patch;
+    const chunks = this.#chunks.get(array);
+    if (chunks === undefined) {
+      const movesItems = array.length > Math.max(CHUNK_ITEMS, start + count) && count !== items.length;
+      applyPatch(patch);
+      if (!movesItems) return;
+      const moveCount = (this.#moveCounts.get(array) ?? 0) + 1;
+      this.#moveCounts.set(array, moveCount);
+      if (moveCount === MOVES_BEFORE_SPLIT) this.#chunks.set(array, split(array));
+      return;
+    }
+    const [at, offset] = locate(chunks, start);
+    const chunk = (chunks[at] ??= []);
+    while (chunk.length < offset + count && at + 1 < chunks.length) {
+      for (const item of chunks.splice(at + 1, 1).flat()) chunk.push(item);
+    }
+    spliceItems(chunk, offset, count, items);
+    if (chunk.length === 0 || chunk.length > 2 * CHUNK_ITEMS) spliceItems(chunks, at, 1, split(chunk));
+  }
+}
+
+function split(items: readonly unknown[]): unknown[][] {
+  return Array.from({ length: Math.ceil(items.length / CHUNK_ITEMS) }, (_, at) =>
+    items.slice(at * CHUNK_ITEMS, (at + 1) * CHUNK_ITEMS),
+  );
+}
+
+/** The array's end counts as a place in its last chunk. */
+function locate(chunks: readonly unknown[][], index: number): [at: number, offset: number] {
+  let [at, offset] = [0, index];
+  for (; at < chunks.length - 1; at++) {
+    const { length } = chunks[at] as unknown[];
+    if (offset < length) break;
+    offset -= length;
+  }
+  return [at, offset];
+}
