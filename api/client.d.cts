@@ -26,6 +26,7 @@ export {
   type ChangeMembersResult,
   type ClientErrorCode,
   type ClientPlatform,
+  type CommandOptions,
   type CompactResult,
   type Compare,
   type CompareOperands,
@@ -241,10 +242,12 @@ interface ApplicationDefinition<State, Commands = never, Queries = never> extend
     name: Name,
     input: Validator<Value, Input>,
     run: (state: State, input: Value, context: HandlerContext) => Result,
+    options?: CommandOptions,
   ): ApplicationDefinition<State, Commands | CallSignature<Name, Input, Result>, Queries>;
   command<Name extends string, Result>(
     name: Name,
     run: (state: State, input: undefined, context: HandlerContext) => Result,
+    options?: CommandOptions,
   ): ApplicationDefinition<State, Commands | CallSignature<Name, undefined, Result>, Queries>;
   query<Name extends string, Value, Result, Input = Value>(
     name: Name,
@@ -467,6 +470,9 @@ interface Codec<M> {
   readonly schema: Schema;
   toFields(message: M, code: number, requestLevel?: number): unknown[];
   fromFields(fields: Fields): M;
+}
+interface CommandOptions {
+  readonly allowWhenFull?: boolean | undefined;
 }
 interface CompactResult {
   readonly revision: number;

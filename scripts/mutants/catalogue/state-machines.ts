@@ -19,4 +19,18 @@ export const STATE_MACHINE_MUTANTS: readonly Mutant[] = [
     find: "journal.replaceImage(image, end)",
     replace: "journal.replaceImage(image, journal.end)",
   },
+  {
+    ...SIMULATED,
+    name: "uncommitted-draft-is-reused",
+    file: `${SOURCE}/service/state-machine/state-copy.ts`,
+    find: "(!isCommitted || this.#isBusy)",
+    replace: "this.#isBusy",
+  },
+  {
+    ...SIMULATED,
+    name: "running-draft-is-reused",
+    file: `${SOURCE}/service/state-machine/state-copy.ts`,
+    find: "(!isCommitted || this.#isBusy)",
+    replace: "!isCommitted",
+  },
 ];

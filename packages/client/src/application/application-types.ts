@@ -40,6 +40,15 @@ export interface HandlerContext {
   readonly timeMs: number;
 }
 
+/** How a command is declared. */
+export interface CommandOptions {
+  /**
+   * Lets the command grow a full state, within a reserve of a 16th of the state's limit. Set it on
+   * commands that lead to removals, such as claiming a job. Default: false.
+   */
+  readonly allowWhenFull?: boolean | undefined;
+}
+
 /** The types of one command or query. */
 export interface CallSignature<Name = string, Input = unknown, Result = unknown> {
   /** The name of the command or query. */
@@ -75,11 +84,13 @@ export interface ApplicationDefinition<
     name: Name,
     input: Validator<Value, Input>,
     run: (state: State, input: Value, context: HandlerContext) => Result,
+    options?: CommandOptions,
   ): ApplicationDefinition<State, Commands | CallSignature<Name, Input, Result>, Queries>;
   /** Adds a command without an argument. */
   command<Name extends string, Result>(
     name: Name,
     run: (state: State, input: undefined, context: HandlerContext) => Result,
+    options?: CommandOptions,
   ): ApplicationDefinition<State, Commands | CallSignature<Name, undefined, Result>, Queries>;
   /** Adds a query. `run` returns null or undefined while it has no answer. */
   query<Name extends string, Value, Result, Input = Value>(

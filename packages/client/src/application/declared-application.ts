@@ -23,6 +23,7 @@ import { StateTransaction } from "./state-transaction.ts";
 export interface Handler {
   readonly validateInput: ValidateFunction<unknown>;
   readonly run: (state: unknown, input: unknown, context?: HandlerContext) => unknown;
+  readonly isAllowedWhenFull: boolean;
 }
 
 export interface Declaration {
@@ -78,6 +79,7 @@ export class DeclaredApplication implements TypedApplication {
     const code: StateMachineCode = {
       initialState: declaration.initialState,
       hasAppliedCalls: () => this.#hasAppliedCalls,
+      isAllowedWhenFull: (name) => declaration.command.get(name)?.isAllowedWhenFull === true,
       run: (kind, call, invoke) => this.#validateAndRun(kind, call, invoke),
     };
     Object.defineProperty(this, STATE_MACHINE_CODE, { value: code });

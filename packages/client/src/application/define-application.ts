@@ -1,7 +1,7 @@
 import { types } from "node:util";
 import { dataKind, isCallName, isScalar, packData } from "@quorate/wire";
 import { type Validator, toValidateFunction } from "../recipes/decoder.ts";
-import type { ApplicationDefinition } from "./application-types.ts";
+import type { ApplicationDefinition, CommandOptions } from "./application-types.ts";
 import { type Declaration, DeclaredApplication, type Handler } from "./declared-application.ts";
 
 /**
@@ -59,6 +59,10 @@ function define(declaration: Declaration): unknown {
       throw new TypeError(`${label} needs a name of up to 64 letters, digits or _ . : / -`);
     }
     if (declaration[kind].has(name)) throw new TypeError(`${label} is declared twice`);
+    // An undefined second argument is more likely a missing handler than missing options.
+    const last = args.length > 2 ? (args.at(-1) ?? {}) : args.at(1);
+    const hasOptions = kind === "command" && last !== undefined && typeof last !== "function";
+    const isAllowedWhenFull = hasOptions && readAllowWhenFull(label, args.pop());
     const run = args.at(-1) as Handler["run"];
     if (typeof run !== "function") throw new TypeError(`${label} needs a handler`);
     if (args.some((one) => types.isAsyncFunction(one) || types.isGeneratorFunction(one))) {
@@ -68,13 +72,23 @@ function define(declaration: Declaration): unknown {
       args.length > 1 ? toValidateFunction(args[0] as Validator<unknown>) : requireNoInput;
     return define({
       ...declaration,
-      [kind]: new Map(declaration[kind]).set(name, { validateInput, run }),
+      [kind]: new Map(declaration[kind]).set(name, { validateInput, run, isAllowedWhenFull }),
     });
   };
   return Object.assign(() => new DeclaredApplication(declaration), {
     command: (name: string, ...args: unknown[]) => add("command", name, args),
     query: (name: string, ...args: unknown[]) => add("query", name, args),
   });
+}
+
+function readAllowWhenFull(label: string, options: unknown = {}): boolean {
+  const { allowWhenFull = false, ...others } = Object(options) as CommandOptions;
+  if (isScalar(options) || typeof allowWhenFull !== "boolean" || Object.keys(others).length > 0) {
+    throw new TypeError(
+      `${label} needs a handler, and after it takes only { allowWhenFull: true }`,
+    );
+  }
+  return allowWhenFull;
 }
 
 function requireNoInput(input: unknown): void {

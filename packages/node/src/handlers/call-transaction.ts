@@ -60,13 +60,13 @@ export class CallTransaction implements OverlayOwner {
     return encodeEffects(patches, this.#overlays);
   }
 
-  /** Whether the call stores more than it removes. This visits all that is stored or removed. */
-  growsState(): boolean {
+  /** How much more the call stores than it removes. This visits all that is stored or removed. */
+  growthBytes(): number {
     const changed = [...this.#changed];
     const stored = changed.flatMap((overlay) => overlay.patches()).flatMap(itemsOf);
     const dropped = changed.flatMap((overlay) => overlay.dropped());
     return (
-      weigh(stored, { originals: { get: (one) => this.#overlays.get(one)?.base } }) >
+      weigh(stored, { originals: { get: (one) => this.#overlays.get(one)?.base } }) -
       weigh(dropped, {})
     );
   }

@@ -10,6 +10,8 @@ import { splitRecords } from "./records.ts";
 const RESULTS_MAX_BYTES = 256 * 1024;
 const STACK_MAX_LENGTH = 4000;
 const NO_ANSWER = new Uint8Array(0);
+const STATE_IS_FULL =
+  "it would grow the state, which has reached its limit: delete something, or raise the nodes' memory limit or their setting store-max-bytes";
 
 type Failures = { name: string; stack: string }[];
 
@@ -18,14 +20,12 @@ export class HandlerHost {
   readonly #code: StateMachineCode;
   readonly #initialFields: readonly [string, unknown][];
   readonly #copies: Record<CallKind, Root | null> = { command: null, query: null };
+  /** How much this draft has grown since it was full. Growth is weighed, because a merge comes too late. */
+  #usedReserveBytes = 0;
 
   constructor(code: StateMachineCode) {
     this.#code = code;
     this.#initialFields = Object.entries(unpackData(code.initialState) as object);
-  }
-
-  dropDraft(): void {
-    this.#copies.command = null;
   }
 
   /** @param mayRun Called before each call. It ends the batch by returning false. */
@@ -39,6 +39,7 @@ export class HandlerHost {
     const root = this.#copies[kind];
     if (root === null) return { kind: "stateLost" };
     applyEffects(root, splitRecords(batch.effects));
+    if (commands?.isFull !== true || batch.effects.length > 0) this.#usedReserveBytes = 0;
     const results: Uint8Array[] = [];
     const failures: Failures = [];
     let sizeBytes = 0;
@@ -70,7 +71,7 @@ export class HandlerHost {
         transaction.collectLeaves();
         if (terms === null && (result ?? null) === null) return NO_ANSWER;
         const encoded = transaction.encodeReply(result);
-        if (terms !== null) effects = effectsWithinLimits(transaction, encoded, terms);
+        if (terms !== null) effects = this.#effectsWithinLimits(transaction, call, encoded, terms);
         return encoded;
       } catch (error) {
         thrown = error;
@@ -103,26 +104,35 @@ export class HandlerHost {
     transaction.isReadOnly = isQuery;
     return view[1];
   }
-}
 
-function effectsWithinLimits(
-  transaction: CallTransaction,
-  reply: Uint8Array,
-  { outcomeMaxBytes, isFull }: CommandTerms,
-): Uint8Array {
-  const effects = transaction.encodeEffects();
-  const sizeBytes = effects.length + reply.length;
-  if (sizeBytes > outcomeMaxBytes) {
-    throw new RangeError(
-      `its changes and result take ${sizeBytes} bytes, and the limit is ${outcomeMaxBytes}: split the work into several commands`,
-    );
+  #effectsWithinLimits(
+    transaction: CallTransaction,
+    call: Uint8Array,
+    reply: Uint8Array,
+    { outcomeMaxBytes, isFull, reserveBytes = 0 }: CommandTerms,
+  ): Uint8Array {
+    const effects = transaction.encodeEffects();
+    const sizeBytes = effects.length + reply.length;
+    if (sizeBytes > outcomeMaxBytes) {
+      throw new RangeError(
+        `its changes and result take ${sizeBytes} bytes, and the limit is ${outcomeMaxBytes}: split the work into several commands`,
+      );
+    }
+    if (!isFull) return effects;
+    const growthBytes = transaction.growthBytes();
+    if (growthBytes > 0 && this.#code.isAllowedWhenFull?.(readCallName(call)) !== true) {
+      throw new RangeError(
+        `${STATE_IS_FULL}. If this command helps to empty the state, declare it with { allowWhenFull: true }`,
+      );
+    }
+    if (this.#usedReserveBytes + growthBytes > reserveBytes) {
+      throw new RangeError(
+        `${STATE_IS_FULL}. It needs ${growthBytes} bytes, and the reserve for allowWhenFull has ${reserveBytes - this.#usedReserveBytes} of ${reserveBytes} left`,
+      );
+    }
+    this.#usedReserveBytes = Math.max(0, this.#usedReserveBytes + growthBytes);
+    return effects;
   }
-  if (isFull && transaction.growsState()) {
-    throw new RangeError(
-      "it would grow the state, which has reached its limit: delete something, or raise the nodes' memory limit or their setting store-max-bytes",
-    );
-  }
-  return effects;
 }
 
 /** An error's properties are left out, because they may hold the state. */

@@ -15,7 +15,7 @@ export interface Batch {
   readonly calls: readonly Uint8Array[];
   /** How long each call may take. */
   readonly timeoutMs: number;
-  /** Absent for queries. */
+  /** Absent for queries, and in a batch without calls. */
   readonly commands?: CommandTerms;
 }
 
@@ -26,6 +26,8 @@ export interface CommandTerms {
   readonly outcomeMaxBytes: number;
   /** Whether a command fails if it grows the state. */
   readonly isFull: boolean;
+  /** How much the commands with `allowWhenFull` may grow a full state. Default: 0. */
+  readonly reserveBytes?: number;
 }
 
 export type BatchResult =
@@ -48,8 +50,6 @@ export type BatchResult =
 export interface HandlerRunner {
   /** Batches of one kind run one at a time, in order. */
   run(batch: Batch, done: (result: BatchResult) => void): void;
-  /** Frees the draft, after the batches that were passed so far. */
-  dropDraft(): void;
   /** Computes `compactState`. */
   compact(state: EncodedState, done: (image: Uint8Array | Error) => void): void;
   /** No callback is called afterwards. */

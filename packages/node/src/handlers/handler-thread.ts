@@ -36,7 +36,6 @@ async function serve(path: string, progress: Int32Array): Promise<void> {
     Atomics.store(progress, POSITION, position);
   };
   port.on("message", (message: ToThread) => {
-    if (message === "dropDraft") return host.dropDraft();
     report(DECODING);
     let endMs = 0;
     try {

@@ -1,4 +1,12 @@
-import { applyPatch, type ArrayPatch, hasKey, type KeyPatch, type Patch, spliceItems, valueAt } from "./patches.ts";
+import {
+  applyPatch,
+  type ArrayPatch,
+  hasKey,
+  type KeyPatch,
+  type Patch,
+  spliceItems,
+  valueAt,
+} from "./patches.ts";
 
 const CHUNK_ITEMS = 2048;
 /** Splitting an array and joining it again costs about as much as moving its items this often. */
@@ -65,7 +73,8 @@ export class PatchBuffer {
     const [array, start, count, items] = patch;
     const chunks = this.#chunks.get(array);
     if (chunks === undefined) {
-      const movesItems = array.length > Math.max(CHUNK_ITEMS, start + count) && count !== items.length;
+      const movesItems =
+        array.length > Math.max(CHUNK_ITEMS, start + count) && count !== items.length;
       applyPatch(patch);
       if (!movesItems) return;
       const moveCount = (this.#moveCounts.get(array) ?? 0) + 1;
@@ -79,7 +88,8 @@ export class PatchBuffer {
       for (const item of chunks.splice(at + 1, 1).flat()) chunk.push(item);
     }
     spliceItems(chunk, offset, count, items);
-    if (chunk.length === 0 || chunk.length > 2 * CHUNK_ITEMS) spliceItems(chunks, at, 1, split(chunk));
+    if (chunk.length === 0 || chunk.length > 2 * CHUNK_ITEMS)
+      spliceItems(chunks, at, 1, split(chunk));
   }
 }
 

@@ -1,5 +1,9 @@
 import { type EncodedState, NO_EFFECTS } from "./effects.ts";
+import type { Batch, CallKind } from "./handler-runner.ts";
 import { RECORD_HEADER_BYTES, writeRecord } from "./records.ts";
+
+/** A copy that lacks more merged effects than this, and than the image's size, is loaded anew. */
+const LAG_MAX_BYTES = 4 * 1024 * 1024;
 
 /**
  * A state machine's committed state, as Raft's thread holds it: an image, and the effects since.
@@ -12,6 +16,10 @@ export class StateJournal {
   /** The positions at which the buffer's effects start and end, among all that were appended. */
   #start = 0;
   #end: number;
+  /** The image includes the effects before this position. Those are kept only for a copy that lags. */
+  #imageEnd = 0;
+  /** How far each decoded copy has got. A draft is beyond the end. */
+  readonly #positions = new Map<CallKind, number>();
 
   constructor(image: Uint8Array, effects: Uint8Array = NO_EFFECTS) {
     this.#image = image;
@@ -28,33 +36,60 @@ export class StateJournal {
   }
 
   get effectsBytes(): number {
-    return this.#end - this.#start;
+    return this.#end - this.#imageEnd;
   }
 
   get state(): EncodedState {
-    return { image: this.#image, effects: this.#buffer.subarray(0, this.effectsBytes) };
+    return { image: this.#image, effects: this.#effectsSince(this.#imageEnd) };
   }
 
-  /** The effects after an earlier {@link end}. Null if the image already includes some of them. */
-  effectsSince(position: number): Uint8Array | null {
-    if (position < this.#start) return null;
-    return this.#buffer.subarray(position - this.#start, this.effectsBytes);
+  hasUpdate(copy: CallKind): boolean {
+    return this.#positions.get(copy) !== this.#end;
+  }
+
+  /** Returns what a copy lacks, and from then on counts it as current. */
+  takeUpdate(copy: CallKind): Pick<Batch, "image" | "effects"> {
+    const position = this.#positions.get(copy);
+    this.#positions.set(copy, this.#end);
+    return position === undefined
+      ? this.state
+      : { image: null, effects: this.#effectsSince(position) };
+  }
+
+  /** Notes that a copy already has effects which are yet to be appended. */
+  skip(copy: CallKind, effects: Uint8Array): void {
+    const position = this.#positions.get(copy);
+    if (position === undefined || effects.length === 0) return;
+    this.#positions.set(copy, position + RECORD_HEADER_BYTES + effects.length);
+  }
+
+  /** Makes the copy's next update the whole state. */
+  forget(copy: CallKind): void {
+    this.#positions.delete(copy);
   }
 
   append(effects: Uint8Array): void {
-    const neededBytes = this.effectsBytes + RECORD_HEADER_BYTES + effects.length;
+    const usedBytes = this.#end - this.#start;
+    const neededBytes = usedBytes + RECORD_HEADER_BYTES + effects.length;
     if (neededBytes > this.#buffer.length) {
-      this.#buffer = Buffer.concat([this.state.effects], Math.ceil(1.5 * neededBytes));
+      this.#buffer = Buffer.concat([this.#effectsSince(this.#start)], Math.ceil(1.5 * neededBytes));
     }
-    this.#end = this.#start + writeRecord(this.#buffer, this.effectsBytes, effects);
+    this.#end = this.#start + writeRecord(this.#buffer, usedBytes, effects);
   }
 
   /** `image` includes the effects up to `position`. */
   replaceImage(image: Uint8Array, position: number): void {
-    const later = this.effectsSince(position);
-    if (later === null) return;
+    for (const [copy, reached] of this.#positions) {
+      if (position - reached > Math.max(LAG_MAX_BYTES, image.length)) this.forget(copy);
+    }
+    const start = Math.min(position, ...this.#positions.values());
+    this.#buffer = Buffer.from(this.#effectsSince(start));
+    this.#start = start;
     this.#image = image;
-    this.#buffer = Buffer.from(later);
-    this.#start = position;
+    this.#imageEnd = position;
+  }
+
+  #effectsSince(position: number): Uint8Array {
+    return this.#buffer.subarray(position - this.#start, this.#end - this.#start);
   }
 }

@@ -13,7 +13,7 @@ export const POSITION = 1;
 export const DECODING = -1;
 
 /** Calls and results cross as records, because one buffer is copied faster than many. */
-export type ToThread = (Omit<Batch, "calls"> & { readonly calls: Uint8Array }) | "dropDraft";
+export type ToThread = Omit<Batch, "calls"> & { readonly calls: Uint8Array };
 export type FromThread =
   | (Omit<Extract<BatchResult, { kind: "ran" }>, "results"> & { readonly results: Uint8Array })
   | Exclude<BatchResult, { kind: "ran" }>

@@ -40,10 +40,6 @@ export class ThreadRunner implements HandlerRunner {
     this.#threads[batch.kind].run(batch, done);
   }
 
-  dropDraft(): void {
-    this.#threads.command.dropDraft();
-  }
-
   /** Uses a thread without the module, so that no handler can delay or affect the image. */
   compact(state: EncodedState, done: (image: Uint8Array | Error) => void): void {
     if (this.#isClosed) return;

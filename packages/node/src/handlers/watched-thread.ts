@@ -17,7 +17,10 @@ interface Thread {
   isLoaded: boolean;
 }
 
-type Job = { readonly batch: Batch; readonly done: (result: BatchResult) => void } | "dropDraft";
+interface Job {
+  readonly batch: Batch;
+  readonly done: (result: BatchResult) => void;
+}
 
 /**
  * Runs handlers in a thread that loads the module. A call that takes too long, exhausts the heap or
@@ -56,10 +59,6 @@ export class WatchedThread {
     if (this.#jobs.push({ batch, done }) === 1) this.#runFirstJob();
   }
 
-  dropDraft(): void {
-    if (this.#jobs.push("dropDraft") === 1) this.#runFirstJob();
-  }
-
   /** The creator of the workers terminates them. */
   close(): void {
     this.#isClosed = true;
@@ -69,12 +68,8 @@ export class WatchedThread {
   }
 
   #runFirstJob(): void {
-    while (this.#jobs[0] === "dropDraft") {
-      this.#jobs.shift();
-      post(this.#thread, "dropDraft");
-    }
     const [job] = this.#jobs;
-    if (typeof job !== "object" || this.#isClosed) return;
+    if (job === undefined || this.#isClosed) return;
     const thread = this.#thread ?? this.#startThread();
     const { batch } = job;
     // Posting a view would copy its whole buffer.
@@ -90,7 +85,7 @@ export class WatchedThread {
   #finishJob(result: BatchResult): void {
     const job = this.#jobs.shift();
     this.#runFirstJob();
-    if (typeof job === "object") job.done(result);
+    job?.done(result);
   }
 
   #watch(thread: Thread, timeoutMs: number, stalledMs: number): void {
@@ -175,6 +170,6 @@ function residentBytes(): number | null {
   }
 }
 
-function post(thread: Thread | null, message: ToThread): void {
-  thread?.worker.postMessage(message, []);
+function post(thread: Thread, message: ToThread): void {
+  thread.worker.postMessage(message, []);
 }

@@ -603,6 +603,10 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#state.sessions.responseTo(operation) !== undefined;
   }
 
+  hasForgotten(operation: SessionOperation): boolean {
+    return this.#state.sessions.hasForgotten(operation);
+  }
+
   /** The highest cluster time of any applied command, in ms. Sessions and leases expire by it. */
   get clusterTimeMs(): number {
     return this.#state.clusterTimeMs;

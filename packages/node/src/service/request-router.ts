@@ -193,6 +193,7 @@ export class RequestRouter {
 
   stop(): void {
     this.#commands?.stop();
+    this.#queries.stop();
   }
 
   get isStopping(): boolean {

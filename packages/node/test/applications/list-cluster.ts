@@ -8,7 +8,7 @@ import {
 import { Deployment, type DeploymentOptions } from "../../../sim/src/applications/deployment.ts";
 import { NODE_DEFAULTS } from "../../../sim/src/machine/node-settings.ts";
 import type { SimNode } from "../../../sim/src/machine/sim-node.ts";
-import { loadSimMachine } from "../../../sim/src/state-machines/sim-handler-runner.ts";
+import { LOAD, loadSimMachine } from "../../../sim/src/state-machines/sim-handler-runner.ts";
 import type { Scene } from "./scene.ts";
 
 /** What a member's module says when the member starts. */
@@ -16,6 +16,7 @@ interface Module {
   readonly logsCalls?: boolean;
   /** `add` appends it to each item, so it shows which code has run. */
   readonly suffix?: string;
+  readonly loadMs?: number | "exits";
 }
 
 const DURATIONS_MS: Readonly<Record<string, number>> = { slow: 3000, endless: Infinity };
@@ -25,6 +26,9 @@ function defineList({ logsCalls = false, suffix = "" }: Module) {
   return define({ items: [] as string[] })
     .command("add", String, ({ items }, item) => items.push(item + suffix))
     .command("fill", Number, ({ items }, sizeBytes) => items.push("x".repeat(sizeBytes)))
+    .command("claim", Number, ({ items }, sizeBytes) => items.push("x".repeat(sizeBytes)), {
+      allowWhenFull: true,
+    })
     .command("slow", ({ items }) => items.push("slow"))
     .command("endless", ({ items }) => items.push("endless"))
     .command("drop", ({ items }) => void items.pop())
@@ -41,11 +45,14 @@ export class ListCluster extends Deployment {
   readonly modules: Map<string, Module>;
   /** The calls that the handlers' threads have begun. */
   readonly begun: readonly string[];
+  /** The host of each load of a whole state. */
+  readonly loads: string[];
   readonly #scene: Scene;
 
   constructor(scene: Scene, options: Partial<DeploymentOptions> = {}) {
     const modules = new Map<string, Module>();
     const begun: string[] = [];
+    const loads: string[] = [];
     super(scene, {
       name: "main",
       hosts: ["n1", "n2", "n3"],
@@ -55,8 +62,9 @@ export class ListCluster extends Deployment {
         const application = defineList(module)();
         if (module.logsCalls === true) return application;
         return loadSimMachine(boot, application, (name) => {
-          begun.push(name);
-          return DURATIONS_MS[name] ?? 1;
+          if (name === LOAD) loads.push(boot.settings.machine);
+          else begun.push(name);
+          return (name === LOAD ? module.loadMs : DURATIONS_MS[name]) ?? 1;
         });
       },
       ...options,
@@ -64,6 +72,7 @@ export class ListCluster extends Deployment {
     this.#scene = scene;
     this.modules = modules;
     this.begun = begun;
+    this.loads = loads;
     this.client = scene.program("app", { endpoints: this.endpoints, timeoutMs: 30_000 }).client;
     this.list = this.client.application();
   }

@@ -17,7 +17,8 @@ test("patch buffer: generated splices give the same items as on a plain array", 
       const [count, items] = [Math.min(most, model.length - start), range(addedCount, step * 1e5)];
       buffer.apply([array, start, count, items]);
       model.splice(start, count, ...items);
-      for (const at of [0, start, model.length - 1]) assert.equal(buffer.valueAt(array, at), model[at]);
+      for (const at of [0, start, model.length - 1])
+        assert.equal(buffer.valueAt(array, at), model[at]);
     }
     buffer.flush();
     assert.deepEqual(array, model);
@@ -29,28 +30,39 @@ test("patch buffer: generated changes of keys keep their values and their order"
   const many = range(1100).map((n) => `k${n}`);
   const few = fc.shuffledSubarray(["a", "b", "k5", "2", "1", "__proto__"]);
   const keys = fc.oneof({ weight: 9, arbitrary: few }, { weight: 1, arbitrary: fc.constant(many) });
-  const kinds = fc.constantFrom<() => object>(() => ({}), () => new Map(), () => new Set());
-  const property = fc.property(kinds, fc.array(fc.tuple(fc.option(keys), keys)), (create, steps) => {
-    const [target, model, buffer] = [create(), create(), new PatchBuffer()];
-    for (const [step, [removed, storedKeys]] of steps.entries()) {
-      const stored = new Map(storedKeys.map((key) => [key, model instanceof Set ? null : step]));
-      applyPatch([model, removed, stored]);
-      buffer.apply([target, removed, stored]);
-      if (hasKey(model, "a")) assert.equal(buffer.valueAt(target, "a"), valueAt(model, "a"));
-    }
-    buffer.flush();
-    const [actual, expected] = [target, model].map((one) =>
-      one instanceof Map || one instanceof Set ? [...one] : Object.entries(one),
-    );
-    assert.deepEqual(actual, expected);
-  });
+  const kinds = fc.constantFrom<() => object>(
+    () => ({}),
+    () => new Map(),
+    () => new Set(),
+  );
+  const property = fc.property(
+    kinds,
+    fc.array(fc.tuple(fc.option(keys), keys)),
+    (create, steps) => {
+      const [target, model, buffer] = [create(), create(), new PatchBuffer()];
+      for (const [step, [removed, storedKeys]] of steps.entries()) {
+        const stored = new Map(storedKeys.map((key) => [key, model instanceof Set ? null : step]));
+        applyPatch([model, removed, stored]);
+        buffer.apply([target, removed, stored]);
+        if (hasKey(model, "a")) assert.equal(buffer.valueAt(target, "a"), valueAt(model, "a"));
+      }
+      buffer.flush();
+      const [actual, expected] = [target, model].map((one) =>
+        one instanceof Map || one instanceof Set ? [...one] : Object.entries(one),
+      );
+      assert.deepEqual(actual, expected);
+    },
+  );
   fc.assert(property, { numRuns: 300, seed: 1 });
 });
 
 test("patch buffer: the writes to a target do not grow with the number of patches", () => {
   const countWrites = (patchCount: number) => {
     let writes = 0;
-    const counting = { set: (...[target, key, value]: [object, string, unknown]) => ++writes > 0 && Reflect.set(target, key, value) };
+    const counting = {
+      set: (...[target, key, value]: [object, string, unknown]) =>
+        ++writes > 0 && Reflect.set(target, key, value),
+    };
     const [array, record] = [new Proxy<number[]>(range(5000), counting), new Proxy({}, counting)];
     const buffer = new PatchBuffer();
     for (let n = 0; n < patchCount; n++) {

@@ -13,6 +13,9 @@ import type { BootContext } from "../machine/node-settings.ts";
 
 const COMPACTION_MEAN_MS = 50;
 
+/** Stands for decoding an image, in place of a call's name. */
+export const LOAD = "(load)";
+
 /** How many milliseconds a call of this name takes, or that it ends its thread at once. */
 export type CallDuration = (name: string) => number | "exits";
 
@@ -48,23 +51,27 @@ class SimHandlerRunner implements HandlerRunner {
     let interruption: BatchResult | undefined;
     this.#idleAtMs[kind] = Math.max(this.#idleAtMs[kind], clock.nowMs());
     world.trace.record("handlers", settings.machine, `${kind} batch of ${calls.length}`);
-    const result = (this.#hosts[kind] ??= new HandlerHost(this.#code)).run(batch, (position) => {
-      const duration = this.#durationOf(readCallName(calls[position] as Uint8Array));
+    const spend = (name: string, position: number, limitMs: number): boolean => {
+      const duration = this.#durationOf(name);
       if (duration !== "exits") {
-        this.#idleAtMs[kind] += Math.min(duration, timeoutMs);
-        if (duration <= timeoutMs) return true;
+        this.#idleAtMs[kind] += Math.min(duration, limitMs);
+        if (duration <= limitMs) return true;
       }
       const reason = duration === "exits" ? "its thread exited" : "it ran out of time";
       interruption = { kind: "interrupted", position, reason };
       this.#hosts[kind] = null;
       world.coverage.add("callsInterrupted");
       return false;
-    });
+    };
+    const host = (this.#hosts[kind] ??= new HandlerHost(this.#code));
+    const isLoaded = batch.image === null || spend(LOAD, 0, Infinity);
+    const result = host.run(
+      batch,
+      (position) =>
+        isLoaded && spend(readCallName(calls[position] as Uint8Array), position, timeoutMs),
+    );
+    if (calls.length === 0 && batch.image === null) world.coverage.add("copiesCaughtUp");
     this.#after(this.#idleAtMs[kind] - clock.nowMs(), () => done(interruption ?? result));
-  }
-
-  dropDraft(): void {
-    this.#hosts.command?.dropDraft();
   }
 
   compact(state: EncodedState, done: (image: Uint8Array) => void): void {

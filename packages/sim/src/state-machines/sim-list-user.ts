@@ -41,7 +41,7 @@ export class SimListUser {
 
   async #append(input: Append): Promise<void> {
     const { client, name, world, random } = this.#program;
-    const options = { timeoutMs: random.pick([200, 5000, 5000]) };
+    const options = { timeoutMs: random.pick([random.below(30) + 1, 200, 5000, 5000]) };
     const result = await resultOrError(client.application().apply("append", input, options));
     const isError = result instanceof RequestError;
     world.trace.record("command", name, `${input.id}: ${isError ? result.code : "done"}`);
@@ -50,6 +50,8 @@ export class SimListUser {
       this.successCounts.commands += 1;
       world.coverage.add("effectsAcknowledged");
     } else if (result.outcome === "notApplied") this.#checker.notAppliedIds.add(input.id);
+    // This write tells the session that the command was given up, and may overtake its outcome.
+    else await resultOrError(client.delete("nothing"));
   }
 
   async #query(): Promise<void> {

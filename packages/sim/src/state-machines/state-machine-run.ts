@@ -102,6 +102,7 @@ function deploy(
     onApplied: ({ data }, result, { machine }) => {
       if (machine !== null) checker.recordApplied(machine);
       if (data.length > LARGE_EFFECTS_BYTES / 2) coverage.add("effectPartsApplied");
+      if (result?.kind === "serialDropped") coverage.add("abandonedCommandsRefused");
       if (result?.kind !== "refusal") return;
       if (result.refusal === STALE_DRAFT) coverage.add("staleEntriesSkipped");
       else if (result.refusal.code === "permissionDenied") coverage.add("loggedCommandsDenied");

@@ -173,6 +173,11 @@ export class SessionTable {
     return this.#find(sessionId)?.responses.get(serial);
   }
 
+  /** Whether the session has ended, or its client is done with this write. Either is final. */
+  hasForgotten({ sessionId, serial }: SessionOperation): boolean {
+    return serial < (this.#find(sessionId)?.ackedBelow ?? Infinity);
+  }
+
   /**
    * Whether the session would accept this write at `clusterTimeMs`: the session has not expired, it
    * has room for another response, and the write is not a duplicate.

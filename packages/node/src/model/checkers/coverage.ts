@@ -224,6 +224,8 @@ export const STATE_MACHINE_MARKS = [
   "loggedCommandsDenied",
   "staleEntriesSkipped",
   "journalsCompacted",
+  "copiesCaughtUp",
+  "abandonedCommandsRefused",
 ] as const;
 
 const ALL_MARKS: readonly CoverageMark[] = [

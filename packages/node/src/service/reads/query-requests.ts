@@ -88,7 +88,12 @@ export class QueryRequests {
     this.#appliedIndexWaits.onReached(this.#node.driver.lastApplied);
     if (application.changeCount === this.#lastSeenChangeCount) return;
     this.#lastSeenChangeCount = application.changeCount;
+    this.#threadQueries.onStateChanged();
     this.#answerWaiters.recheck();
+  }
+
+  stop(): void {
+    this.#threadQueries.stop();
   }
 
   #whenApplied(index: number, done: ReplyCallback, serve: () => void): void {

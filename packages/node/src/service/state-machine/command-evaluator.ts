@@ -14,8 +14,10 @@ import type { Command, Sender } from "./command.ts";
 import { EMPTY, EntryChain } from "./entry-chain.ts";
 import { JournalCompactor } from "./journal-compactor.ts";
 import { type Dependencies, MajorityCheck } from "./majority-check.ts";
-import { runBatch } from "./run-batch.ts";
+import { StateCopy } from "./state-copy.ts";
 
+/** The reserve for commands with `allowWhenFull`, as a share of the state's limit. */
+const RESERVE_SHARE = 1 / 16;
 const POLL_MS = 10;
 const SNAPSHOT_RETRY_MS = 1000;
 /** After a failed attempt to log the state, calls are logged for this long. */
@@ -34,7 +36,6 @@ interface Draft {
   readonly inFlight: Set<string>;
   majority?: MajorityCheck;
   hasLoggedState?: boolean;
-  isInThread?: boolean;
 }
 
 /**
@@ -46,6 +47,7 @@ export class CommandEvaluator {
   readonly #machine: LoggedMachine;
   readonly #window: WriteWindow;
   readonly #compactor: JournalCompactor;
+  readonly #copy: StateCopy;
   readonly #queue = new CallQueue<Command>();
   #draft: Draft | null = null;
   #running: readonly Command[] = [];
@@ -62,6 +64,7 @@ export class CommandEvaluator {
     this.#machine = machine;
     this.#window = window;
     this.#compactor = new JournalCompactor(node);
+    this.#copy = new StateCopy(node, "command", () => this.#advance());
   }
 
   /** Whether commands are still logged as calls. A cluster that has logged none never begins to. */
@@ -76,6 +79,7 @@ export class CommandEvaluator {
 
   onStep(): void {
     this.#compactor.check();
+    this.#copy.catchUpSoon();
     if (this.#machine.hasObsoleteCalls) {
       this.#machine.hasObsoleteCalls = false;
       this.#snapshotAfter(0, this.#node.driver.lastApplied);
@@ -100,6 +104,7 @@ export class CommandEvaluator {
     this.#poll?.cancel();
     this.#snapshotTimer?.cancel();
     this.#compactor.stop();
+    this.#copy.stop();
     this.#draft?.chain.end({ code: "stopping" });
     this.#refuse({ code: "stopping" });
   }
@@ -141,7 +146,7 @@ export class CommandEvaluator {
     if (chain.barrierIndex === null) return;
     if (!chain.flush() || this.#compactor.isBehind) this.#advanceLater();
     else if (this.#machine.version === 0) this.#logState(draft, chain.barrierIndex);
-    else if (this.#running.length === 0 && !this.#queue.isEmpty) this.#runNextBatch(draft);
+    else if (!this.#copy.isBusy && !this.#queue.isEmpty) this.#runNextBatch(draft);
   }
 
   #begin(): void {
@@ -160,7 +165,7 @@ export class CommandEvaluator {
     const { clock, config } = this.#node;
     this.#draft = null;
     draft.majority?.close();
-    this.#machine.runner?.dropDraft();
+    this.#copy.endDraft(draft.chain.isCommitted);
     const { dependsOnCalls } = this.#machine;
     if (dependsOnCalls) this.#moveAtMs = clock.nowMs() + pacedMs(MOVE_RETRY_MS, config.slow);
     // Whatever refused the barrier would refuse the next one too.
@@ -228,8 +233,6 @@ export class CommandEvaluator {
       }
       return this.#advanceSoon();
     }
-    const state = draft.isInThread === true ? undefined : this.#machine.journal?.state;
-    draft.isInThread = true;
     this.#running = commands;
     const quotaBytes = Math.floor(config.storeLimits.maxBytes / MACHINE_QUOTA_FACTOR);
     const terms = {
@@ -238,20 +241,12 @@ export class CommandEvaluator {
       timeMs: Math.floor(wallMs()),
       outcomeMaxBytes: Math.min(LIMITS.commandEffectsBytes.value, quotaBytes),
       isFull: this.#compactor.isFull,
+      reserveBytes: Math.floor(quotaBytes * RESERVE_SHARE),
     };
     const calls = commands.map(({ call }) => call);
-    const batch = {
-      kind: "command",
-      image: null,
-      effects: NO_EFFECTS,
-      ...state,
-      calls,
-      commands: terms,
-    } as const;
-    runBatch(this.#node, batch, (result) => {
+    this.#copy.run({ calls, commands: terms }, (result) => {
       this.#running = [];
       this.#settle(draft, commands, result);
-      this.#advance();
     });
   }
 
@@ -262,7 +257,7 @@ export class CommandEvaluator {
       command.failure = encodeOutcome(reply, NO_EFFECTS);
     }
     if (result.kind !== "ran") return draft.chain.end();
-    if (draft.chain.endedBy !== null) return;
+    if (draft.chain.endedBy !== null) return this.#copy.endDraft(false);
     for (const [position, outcome] of result.results.entries()) {
       this.#log(draft, commands[position] as Command, outcome);
     }

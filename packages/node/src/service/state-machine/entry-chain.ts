@@ -1,4 +1,4 @@
-import type { Term } from "@quorate/wire";
+import type { SessionOperation, Term } from "@quorate/wire";
 import type { ProposalOutcome } from "../../driver/driver-outcomes.ts";
 import type { MachineEntry } from "../../kv/commands/kv-command.ts";
 import { type KvResult, STALE_DRAFT } from "../../kv/commands/kv-result.ts";
@@ -18,10 +18,19 @@ interface Unsent {
   offset: number;
 }
 
+interface Proposal {
+  readonly entry: MachineEntry;
+  readonly sender: Sender | null;
+}
+
 /**
  * A barrier, and the entries that a leader computes from the state at that barrier. Each names its
  * base, so once one fails, members skip the rest. Nothing is rolled back: the leader ends the chain,
  * and begins another.
+ *
+ * That costs a load of the state, so a caller that leaves must not cause it. Members refuse an outcome
+ * whose session has ended or given it up. They would refuse any duplicate too, so the outcome no
+ * longer needs the session: it is proposed again without one, followed by the skipped entries.
  */
 export class EntryChain {
   readonly term: Term;
@@ -31,6 +40,10 @@ export class EntryChain {
   readonly #window: WriteWindow;
   readonly #onChange: () => void;
   readonly #unsent: Unsent[] = [];
+  readonly #inFlight = new Set<Proposal>();
+  /** Entries to propose again, before those that are unsent. */
+  #skipped: Proposal[] = [];
+  #uncommittedCount = 0;
   #barrierIndex: number | null = null;
   #nextBase = 0;
   #inFlightBytes = 0;
@@ -51,6 +64,11 @@ export class EntryChain {
     return this.#barrierIndex;
   }
 
+  /** Whether every outcome that was added is known to have taken effect. */
+  get isCommitted(): boolean {
+    return this.#uncommittedCount === 0;
+  }
+
   /** `sender` is null for the leader's own entry. */
   add(
     step: "state" | "outcome" | "retry",
@@ -59,22 +77,21 @@ export class EntryChain {
     sender: Sender | null,
   ): void {
     const base = step === "retry" ? this.#nextBase : this.#nextBase++;
+    if (step === "outcome") this.#uncommittedCount += 1;
     this.#unsent.push({ entry: { step, base, label, body }, sender, offset: 0 });
   }
 
   /** Proposes what backpressure allows, and returns whether that was all. */
   flush(): boolean {
-    const { disk } = this.#node;
+    for (let next; (next = this.#skipped[0]) !== undefined;) {
+      if (!this.#admit(next.sender, next.entry.body)) return false;
+      this.#skipped.shift();
+      this.#propose(next.entry, next.sender);
+    }
     for (let next; (next = this.#unsent[0]) !== undefined;) {
       const { entry, sender, offset } = next;
       const body = entry.body.subarray(offset, offset + PART_BYTES);
-      if (this.#inFlightBytes >= IN_FLIGHT_MAX_BYTES) return false;
-      if (!this.#window.tryGrowLog(sender?.address ?? "", body.length)) return false;
-      const refusal = disk.writeRefusal() ?? disk.reserveSpaceOrRefuse(body.length);
-      if (refusal !== null) {
-        this.end(refusal);
-        break;
-      }
+      if (!this.#admit(sender, body)) return false;
       next.offset += body.length;
       if (next.offset < entry.body.length) {
         this.#propose({ kind: "machine", ...entry, step: "part", offset, body }, null);
@@ -89,27 +106,48 @@ export class EntryChain {
   end(refusal: Refusal = STALE_DRAFT): void {
     if (this.endedBy !== null) return;
     this.endedBy = refusal;
-    for (const { sender } of this.#unsent.splice(0)) sender?.refuse(refusal);
+    for (const { sender } of [...this.#skipped.splice(0), ...this.#unsent.splice(0)])
+      sender?.refuse(refusal);
     this.#onChange();
+  }
+
+  #admit(sender: Sender | null, body: Uint8Array): boolean {
+    const { disk } = this.#node;
+    if (this.#inFlightBytes >= IN_FLIGHT_MAX_BYTES) return false;
+    if (!this.#window.tryGrowLog(sender?.address ?? "", body.length)) return false;
+    const refusal = disk.writeRefusal() ?? disk.reserveSpaceOrRefuse(body.length);
+    if (refusal !== null) this.end(refusal);
+    return refusal === null;
   }
 
   #propose(entry: MachineEntry, sender: Sender | null): void {
     const { proposer, store } = this.#node;
     const [step, sizeBytes] = [entry.step, entry.body.length];
+    const proposal = { entry, sender };
+    const isAbandoned = (session: SessionOperation | null): boolean =>
+      step === "outcome" && session !== null && store.hasForgotten(session);
+    const session = sender === null || isAbandoned(sender.session) ? null : sender.session;
+    this.#inFlight.add(proposal);
     this.#inFlightBytes += sizeBytes;
     const done = (outcome: ProposalOutcome<KvResult>): void => {
       this.#inFlightBytes -= sizeBytes;
+      this.#onChange();
+      if (!this.#inFlight.delete(proposal)) return;
       if (outcome.kind !== "applied") {
         const code = outcome.code === "leadershipLost" ? "noLeader" : outcome.code;
         this.end({ code, leaderId: outcome.leaderId });
       } else if (step === "barrier") {
         this.#barrierIndex = outcome.index;
         this.#nextBase = store.machine?.version ?? 0;
-      } else if (step !== "retry" && !tookEffect(outcome.result)) this.end();
+      } else if (tookEffect(outcome.result)) {
+        if (step === "outcome") this.#uncommittedCount -= 1;
+      } else if (this.endedBy === null && isAbandoned(session)) {
+        this.#skipped = [proposal, ...this.#inFlight, ...this.#skipped];
+        return this.#inFlight.clear();
+      } else if (step !== "retry") this.end();
       sender?.done(outcome);
-      this.#onChange();
     };
-    proposer.propose(entry, sender?.session ?? null, done, sender?.principal);
+    proposer.propose(entry, session, done, sender?.principal);
   }
 }
 

@@ -34,7 +34,9 @@ export class JournalCompactor {
   get isBehind(): boolean {
     const journal = this.#node.store.machine?.journal ?? null;
     if (journal === null || !this.#isBusy || this.#hasFailed) return false;
-    const allowedBytes = Math.min(2 * this.#thresholdBytes(journal), Math.max(0, this.#roomBytes));
+    // A full state's commands are each checked for growth, so only their memory limits the backlog.
+    const roomBytes = this.isFull ? Infinity : this.#roomBytes;
+    const allowedBytes = Math.min(2 * Math.max(EFFECTS_MIN_BYTES, journal.imageBytes), roomBytes);
     return journal.effectsBytes > allowedBytes + BACKLOG_MIN_BYTES;
   }
 

@@ -1,9 +1,8 @@
 import type { BatchResult } from "../../handlers/handler-runner.ts";
 import { interruptedReply } from "../../handlers/outcome.ts";
-import type { StateJournal } from "../../handlers/state-journal.ts";
 import type { ServiceDependencies } from "../member-parts.ts";
 import { CallQueue } from "./call-queue.ts";
-import { runBatch } from "./run-batch.ts";
+import { StateCopy } from "./state-copy.ts";
 
 /** The memory that is charged for a pending request covers an answer of this size. */
 const SMALL_ANSWER_MAX_BYTES = 2048;
@@ -28,48 +27,46 @@ interface Query {
 export class QueryEvaluator {
   readonly #node: ServiceDependencies;
   readonly #queue = new CallQueue<Query>();
-  /** How far the thread's copy has caught up. It does so only when there are queries. */
-  #copy: { readonly journal: StateJournal; readonly position: number } | null = null;
-  #isBusy = false;
+  readonly #copy: StateCopy;
+  /** A member that gets no queries needs no memory for their copy. */
+  #isInUse = false;
 
   constructor(node: ServiceDependencies) {
     this.#node = node;
+    this.#copy = new StateCopy(node, "query", () => this.#runNextBatch());
   }
 
   add(query: Query): void {
+    if (this.#queue.isEmpty) this.#node.clock.soon(() => this.#runNextBatch());
     this.#queue.add(query);
-    if (this.#isBusy) return;
-    this.#isBusy = true;
-    this.#node.clock.soon(() => this.#runNextBatch());
+    this.#isInUse = true;
+  }
+
+  onStateChanged(): void {
+    if (this.#isInUse) this.#copy.catchUpSoon();
+  }
+
+  stop(): void {
+    this.#copy.stop();
   }
 
   #runNextBatch(): void {
+    if (this.#copy.isBusy || this.#queue.isEmpty) return;
     const { store, driver } = this.#node;
     const { queryable, revision } = store;
     const journal = store.machine?.journal ?? null;
-    if (queryable === null || journal === null || this.#queue.isEmpty) {
-      this.#isBusy = false;
-      return this.#retry([...this.#queue]);
-    }
+    if (queryable === null || journal === null) return this.#retry([...this.#queue]);
     const queries = this.#queue.peek();
-    const effects =
-      this.#copy?.journal === journal ? journal.effectsSince(this.#copy.position) : null;
-    const update = effects === null ? journal.state : { image: null, effects };
-    this.#copy = { journal, position: journal.end };
     const point = {
       revision,
       appliedIndex: driver.lastApplied,
       changeCount: queryable.changeCount,
     };
     const calls = queries.map(({ call }) => call);
-    runBatch(this.#node, { kind: "query", ...update, calls }, (result) => {
-      this.#settle(queries, result, point);
-      this.#runNextBatch();
-    });
+    this.#copy.run({ calls }, (result) => this.#settle(queries, result, point));
   }
 
   #settle(queries: readonly Query[], result: BatchResult, point: ReadPoint): void {
-    if (result.kind !== "ran") this.#copy = null;
     if (result.kind === "stateLost") return;
     if (result.kind === "interrupted") {
       const { call } = queries[result.position] as Query;
@@ -92,9 +89,7 @@ export class QueryEvaluator {
   }
 
   #retry(queries: readonly Query[]): void {
-    for (const query of queries) {
-      this.#queue.delete(query);
-      query.retry();
-    }
+    for (const query of queries) this.#queue.delete(query);
+    for (const query of queries) query.retry();
   }
 }

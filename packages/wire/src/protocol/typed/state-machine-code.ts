@@ -15,6 +15,8 @@ export interface StateMachineCode {
   readonly initialState: Uint8Array;
   /** Whether the instance's own state comes from calls that were logged before the move to effects. */
   hasAppliedCalls(): boolean;
+  /** Whether the command was declared with `allowWhenFull`. The library of 0.6 lacks it. */
+  isAllowedWhenFull?(name: string): boolean;
   /**
    * Validates a call, and returns what `invoke` returns. If either step throws, it returns the reply
    * that says why.
