@@ -1949,6 +1949,8 @@ declare const STATUS: Structure<{
   messageDelayMs: Optional<number>;
   skippedHashVersion: Optional<number | null>;
   stateMachineLog: Optional<string | null>;
+  stateMachineBytes: Optional<number | null>;
+  stateMachineMaxBytes: Optional<number | null>;
 }>;
 interface StatusOptions extends RequestOptions {
   readonly member?: NodeId | null;

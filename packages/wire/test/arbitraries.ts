@@ -232,6 +232,8 @@ const NODE_STATUS: Shape<NodeStatus> = {
   ),
   storeBytes: integer,
   storeMaxBytes: integer,
+  stateMachineBytes: fc.option(integer),
+  stateMachineMaxBytes: fc.option(integer),
   compactRevision: integer,
   oldestRevisionAtMs: orNull(integer),
   historyBytes: orNull(integer),

@@ -72,6 +72,8 @@ const LATER_STATUS = {
   faults: [],
   aimedFaults: [],
   stateMachineLog: null,
+  stateMachineBytes: null,
+  stateMachineMaxBytes: null,
   skippedHashVersion: null,
   applicationHash: null,
   security: null,

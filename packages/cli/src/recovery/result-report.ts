@@ -1,6 +1,7 @@
 import { nameOfMember } from "@quorate/wire";
 import type { RecoveryResult } from "@quorate/wire/recovery";
 import { isoTime } from "../access/access-text.ts";
+import { describeBackupContents } from "../output/backup-contents.ts";
 import { jsonCount } from "../output/json.ts";
 import type { Printer } from "../output/printer.ts";
 import { formatForPasting } from "../shell/pasted-steps.ts";
@@ -28,9 +29,9 @@ export function printResult(
     `${checkMark} ${clusterId} ${outcomeText}: members ${members.join(", ")}; ${nodeId} leads.`,
   );
   if (copy !== null) {
-    const { node, index, keys } = copy.header;
+    const { node, index } = copy.header;
     printer.line(
-      `  It began with the ${keys === 1 ? "key" : `${keys} keys`} that ${node} had at index ${index}.`,
+      `  It began with what ${node} had at index ${index}: ${describeBackupContents(copy.header)}.`,
     );
     printer.line(`  Revisions continue at ${revision}, above all that the old lineage gave out.`);
     printer.line("  Each survivor keeps its old data under recovery/ in its data directory.");

@@ -62,6 +62,7 @@ export function restoreFields(
     backupStateHash: header.stateHash,
     savedAt: new Date(header.timeMs).toISOString(),
     keys: header.keys,
+    hasApplication: header.hasApplication,
     users: header.users,
     origin,
     firstRevision: jsonCount(first?.revision ?? null),

@@ -101,7 +101,7 @@ const HANDLING_BY_CODE: Readonly<Record<RequestError["code"], FailureHandling>> 
 
 /** Suggested next steps for specific error reasons. They replace those of the error's code. */
 const REMEDIES_BY_REASON: { readonly [Reason in ErrorReason]?: readonly string[] } = {
-  storeQuota: ["quorate del PREFIX --prefix"],
+  storeQuota: ["quorate why read-only", "quorate del PREFIX --prefix   (if keys fill the store)"],
   tooManyLeases: ["quorate lease list", "quorate lease revoke ID"],
 };
 

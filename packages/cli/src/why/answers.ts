@@ -1,5 +1,12 @@
 import type { LogIndex, NodeEvent, NodeEventKind, NodeId, NodeStatus } from "@quorate/wire";
-import { decodeEventName, isSlow, pacedMs } from "@quorate/wire";
+import {
+  countsStateMachine,
+  decodeEventName,
+  describeStateSize,
+  isSlow,
+  pacedMs,
+  quotaRemedy,
+} from "@quorate/wire";
 
 import { formatDuration } from "../shell/durations.ts";
 import { inCausalOrder } from "../cluster/events/causal-order.ts";
@@ -218,11 +225,18 @@ export function whyReadOnly(evidence: Evidence): Answer {
       ? describeIsolatedLeader(leader)
       : `${nodeId} is the leader, and its store uses ${storeBytes} of at most ${storeMaxBytes} bytes`,
   ];
+  const stateSize = describeStateSize(leader);
+  if (stateSize !== null) facts.push(`the state machine's state takes ${stateSize}`);
   if (storeMaxBytes > 0 && storeBytes >= storeMaxBytes) {
+    if (countsStateMachine(leader)) {
+      facts.push(
+        "commands that grow the state are rejected too, unless they are declared with allowWhenFull",
+      );
+    }
     const storeFullCause = {
       code: "storeFull",
-      text: "the keys and values have reached --store-max-bytes",
-      remedy: "delete keys, or raise the limit on every node",
+      text: `${countsStateMachine(leader) ? "the store, with its state machine, has" : "the keys and values have"} reached --store-max-bytes`,
+      remedy: `${quotaRemedy(leader)}, or raise the limit on every node`,
     };
     return {
       problemExists: true,

@@ -99,3 +99,18 @@ test("'quorate recover': when no member is lost, the printed plan omits the inst
   assert.match(text, /must move to the new one.*recover --apply p\n/su);
   assert.doesNotMatch(text, /stopped for good/u);
 });
+
+test("quorum recovery report: names an application's state, which may be all the data", () => {
+  for (const [header, contents] of [
+    [{ keys: 0, hasApplication: false }, "0 keys"],
+    [{ keys: 0, hasApplication: true }, "the application's state and 0 keys"],
+    [{ keys: 1, hasApplication: true }, "the application's state and 1 key"],
+  ] as const) {
+    const plan = { id: "p", survivors: [{}], lost: [] };
+    const result = { plan, leader, copy: simBackup({}, header) } as unknown as RecoveryResult;
+    const text = printed((printer) =>
+      printResult(printer, result, { isLocal: false, savedTo: null }),
+    );
+    assert.equal(/It began with .*: (.*)\./u.exec(text)?.[1], contents);
+  }
+});

@@ -60,6 +60,7 @@ test("status follows the move to effects, after which the cluster can be recover
   assert.doesNotMatch((await quorate.run(["up"])).stderr, /deprecated/u);
   await until("effects", async () => /may be edited/u.test((await quorate.run(["status"])).stderr));
   assert.equal(await add(quorate), 2);
+  assert.match((await quorate.run(["status"])).stderr, /Its state takes \S+ KiB of at most/u);
 
   await quorate.succeed("kill", "n2");
   const plan = /(?<=--apply )\w+/u.exec(await quorate.succeed("recover"))?.[0] ?? "";
@@ -98,6 +99,10 @@ test("a state machine is restored from its archive to a time between two command
   await untilArchived();
   archiver.kill("SIGTERM");
   await once(archiver, "close");
+  assert.match(
+    await quorate.succeed("snapshot", "status", archive),
+    /application.*its state is included/u,
+  );
   await assertVerifiesOffline(quorate);
 
   const report = await quorate.succeed(

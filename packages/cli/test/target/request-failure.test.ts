@@ -18,7 +18,7 @@ async function adviceFor(code: RequestErrorCode, reason: ErrorReason | null): Pr
 }
 
 test("a CLI error suggests 'quorate del' only when the storage quota is exceeded", async () => {
-  assert.match(await adviceFor("storageFull", "storeQuota"), /quorate del/u);
+  assert.match(await adviceFor("storageFull", "storeQuota"), /why read-only,quorate del.*if keys/u);
   assert.doesNotMatch(await adviceFor("overloaded", null), /quorate del/u);
   assert.equal(
     await adviceFor("overloaded", "tooManyLeases"),

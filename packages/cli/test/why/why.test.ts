@@ -3,6 +3,7 @@ import { test } from "node:test";
 import type { NodeStatus } from "@quorate/wire";
 
 import { reportCluster } from "../../src/cluster/health/cluster-report.ts";
+import { reportFields } from "../../src/cluster/reports/status-table.ts";
 import {
   diagnose,
   whyNoLeader,
@@ -245,4 +246,37 @@ test("'quorate why': reports a node that is replaying its log as replaying, not 
   );
   const [cause] = whyNoLeader({ ...evidence, report: reportCluster(silent) }).causes;
   assert.match(cause?.remedy ?? "", /^if a silent node's log says that it is replaying/u);
+});
+
+const STATE = { stateMachineLog: "effects", stateMachineBytes: 3072, stateMachineMaxBytes: 2048 };
+const SHRINK = "shrink the state machine's state";
+for (const [title, contents, remedy] of [
+  ["keys", { keyCount: 1 }, "delete keys"],
+  ["keys beside logged calls", { keyCount: 1, stateMachineLog: "calls" }, "delete keys"],
+  ["a state", { ...STATE, keyCount: 0 }, `${SHRINK} (3.0 KiB of at most 2.0 KiB)`],
+  ["a state on 0.6", { stateMachineLog: "effects", keyCount: 0 }, SHRINK],
+  [
+    "both",
+    { ...STATE, keyCount: 1 },
+    `${SHRINK} (3.0 KiB of the 2.0 KiB that the keys leave it) or delete keys`,
+  ],
+] as const) {
+  test(`'quorate why read-only' and 'quorate status' name what fills the store: ${title}`, () => {
+    const evidence = evidenceOf({ n2: { storeBytes: 98_304, storeMaxBytes: 65_536, ...contents } });
+    const { causes, facts } = whyReadOnly(evidence);
+    assert.equal(causes[0]?.remedy, `${remedy}, or raise the limit on every node`);
+    assert.equal(facts.join().includes("allowWhenFull"), remedy.startsWith(SHRINK));
+    assert.ok(
+      JSON.stringify(reportFields(evidence.report)).includes(`rejected: ${remedy}, or raise`),
+    );
+  });
+}
+
+test("'quorate why read-only' and the status in JSON give a state's size before the store is full", () => {
+  const evidence = evidenceOf({ n2: { ...STATE, stateMachineBytes: 1024, keyCount: 0 } });
+  assert.match(whyReadOnly(evidence).facts.join(), /state takes 1.0 KiB of at most 2.0 KiB/u);
+  assert.match(
+    JSON.stringify(reportFields(evidence.report)),
+    /"stateMachineBytes":"1024","stateMachineMaxBytes":"2048"/u,
+  );
 });

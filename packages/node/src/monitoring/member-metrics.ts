@@ -71,9 +71,23 @@ const RAFT_METRICS: readonly StateMetric<MemberState>[] = [
 ];
 
 const STORE_AND_DISK_METRICS: readonly StateMetric<MemberState>[] = [
-  ["store_bytes", "Size of the current keys and values.", (status) => status.storeBytes],
+  [
+    "store_bytes",
+    "What counts against the quota: keys, values and a state machine.",
+    (status) => status.storeBytes,
+  ],
   ["store_history_bytes", "Memory that old revisions take.", (status) => status.historyBytes ?? 0],
   ["store_max_bytes", "The quota, at which puts are refused.", (status) => status.storeMaxBytes],
+  [
+    "state_machine_bytes",
+    "Size of a state machine's encoded state.",
+    (status) => status.stateMachineBytes,
+  ],
+  [
+    "state_machine_max_bytes",
+    "The size of that state at which the store is full, given its current keys.",
+    (status) => status.stateMachineMaxBytes,
+  ],
   ["store_keys", "Keys in the store.", (status) => status.keyCount],
   ["store_revision", "The store's revision.", (status) => status.revision],
   ["store_watches", "Watches that are open on this node.", (status) => status.watches],

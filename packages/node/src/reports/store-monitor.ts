@@ -1,9 +1,9 @@
-import type { LogEntry, NodeId } from "@quorate/wire";
+import { type LogEntry, type NodeId, quotaRemedy, writesRefusedWhenFull } from "@quorate/wire";
 import type { EffectiveConfig } from "../config/settings.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
-import { bytesAgainstQuota } from "../kv/state/store-limits.ts";
+import { bytesAgainstQuota, storeContents } from "../kv/state/store-limits.ts";
 import type { Telemetry } from "./telemetry.ts";
 
 /** Fraction of the quota at which the store is reported as nearly full. */
@@ -92,16 +92,24 @@ export class StoreMonitor {
     if (fullness === this.#reportedFullness) return;
     this.#reportedFullness = fullness;
     const usageText = `${usedBytes} of ${maxBytes} bytes (--store-max-bytes)`;
+    const contents = storeContents(store, config.storeLimits);
+    const { stateMachineBytes, stateMachineMaxBytes } = contents;
+    const remedy = quotaRemedy(contents);
+    const writes = writesRefusedWhenFull(contents);
     const texts = [
       `has free space in its store again: ${usageText}`,
-      `has a nearly full store: ${usageText}; puts will be refused once it is full`,
-      `has a full store: ${usageText}; puts are refused until keys are deleted`,
+      `has a nearly full store: ${usageText}; ${writes} will be refused once it is full: ${remedy}`,
+      `has a full store: ${usageText}; ${writes} are refused: ${remedy}`,
     ] as const;
     telemetry.emit({
       kind: (["storeHasSpace", "storeNearlyFull", "storeFull"] as const)[fullness],
       severity: fullness === 0 ? "good" : fullness === 1 ? "warning" : "bad",
       text: texts[fullness],
-      details: { usedBytes, maxBytes },
+      details: {
+        usedBytes,
+        maxBytes,
+        ...(stateMachineBytes === null ? {} : { stateMachineBytes, stateMachineMaxBytes }),
+      },
     });
   }
 }

@@ -9,7 +9,7 @@ import type {
 import { isProvisional } from "@quorate/wire";
 import type { Listener } from "@quorate/wire/net";
 import { formatNumberOfLevel, NEWEST_LEVEL } from "../kv/primitives/features.ts";
-import { bytesAgainstQuota, historyMemoryBytes } from "../kv/state/store-limits.ts";
+import { bytesAgainstQuota, historyMemoryBytes, storeContents } from "../kv/state/store-limits.ts";
 import type { Housekeeper } from "../maintenance/housekeeper.ts";
 import type { Participation } from "../membership/participation.ts";
 import type { PeerView, RaftView } from "../raft/index.ts";
@@ -58,7 +58,7 @@ export function buildStatus(node: Dependencies, measured: Measurements): NodeSta
     ...node.telemetry.counters(),
     ...measured,
     revision: store.revision,
-    keyCount: store.keyCount,
+    ...storeContents(store, config.storeLimits),
     clientConnections: connections.filter((connection) => connection.remoteHello.role === "client")
       .length,
     storageBytes: directory.sizeBytes(),

@@ -247,7 +247,7 @@ const STATUS = t.map("status", {
    * known.
    */
   differsFrom: t.defaulted(t.nullable(t.identifier), null),
-  /** Size of the current keys and values, as counted against the quota. */
+  /** What counts against the quota: the current keys and values, and a state machine's state. */
   storeBytes: t.defaulted(t.integer, 0),
   /** The size above which a leader rejects puts. */
   storeMaxBytes: t.defaulted(t.integer, 0),
@@ -320,5 +320,12 @@ const STATUS = t.map("status", {
    * `defineStateMachine` it is `moving` until the log holds the state, and then `effects`.
    */
   stateMachineLog: t.defaulted(t.nullable(t.identifier), null),
+  /**
+   * The size of a state machine's encoded state, when it was last measured. Null if no state counts
+   * against the quota, or the node runs release 0.6 or older.
+   */
+  stateMachineBytes: t.defaulted(t.nullable(t.integer), null),
+  /** The `stateMachineBytes` at which the store is full, given its current keys. */
+  stateMachineMaxBytes: t.defaulted(t.nullable(t.integer), null),
 });
 export const NODE_STATUS: t.Field<NodeStatus> = STATUS;

@@ -7,7 +7,9 @@ import {
   LOST_FILES_REMEDY,
   type NodeId,
   type NodeStatus,
+  quotaRemedy,
   shrinkRemedy,
+  writesRefusedWhenFull,
 } from "@quorate/wire";
 
 import {
@@ -517,10 +519,13 @@ function shrinkAdvice(fullDiskNodes: readonly NodeReport[], report: UnassessedRe
 const STORE_WARNING_FRACTION = 0.8;
 
 function storeQuotaWarning({ leader }: UnassessedReport): string[] {
-  const { storeBytes = 0, storeMaxBytes = 0 } = leaderStatus({ leader }) ?? {};
+  const status = leaderStatus({ leader });
+  if (status === null) return [];
+  const { storeBytes = 0, storeMaxBytes = 0 } = status;
   if (storeMaxBytes === 0 || storeBytes < STORE_WARNING_FRACTION * storeMaxBytes) return [];
   const percent = Math.floor((100 * storeBytes) / storeMaxBytes);
-  const effect =
-    storeBytes < storeMaxBytes ? "puts will be rejected at 100 %" : "puts are rejected";
-  return [`the store is ${percent} % full; ${effect}: delete keys, or raise --store-max-bytes`];
+  const effect = storeBytes < storeMaxBytes ? "will be rejected at 100 %" : "are rejected";
+  return [
+    `the store is ${percent} % full; ${writesRefusedWhenFull(status)} ${effect}: ${quotaRemedy(status)}, or raise --store-max-bytes`,
+  ];
 }

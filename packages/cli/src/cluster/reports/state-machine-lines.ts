@@ -1,7 +1,8 @@
-import type { NodeStatus } from "@quorate/wire";
+import { describeStateSize, type NodeStatus } from "@quorate/wire";
 
 import type { Painter } from "../../output/colors.ts";
 import type { Hints } from "../../shell/hints.ts";
+import { leaderStatus } from "../health/node-health.ts";
 import type { ClusterReport } from "../health/report-types.ts";
 
 /** The first data format whose log can hold effects. */
@@ -52,5 +53,7 @@ export function stateMachineLines(report: ClusterReport, paint: Painter, hints: 
       "The state machine logs calls, so do not edit its handlers. To log effects, replace defineApplication with defineStateMachine.",
     moving: `${paint("warning", "!")} The state machine does not log effects yet, so do not edit its handlers. It waits for ${hints.rewrite(machine.waitsFor.join(", and for "))}`,
   };
-  return [lines[machine.log]];
+  const leader = leaderStatus(report);
+  const size = leader === null ? null : describeStateSize(leader);
+  return [lines[machine.log], ...(size === null ? [] : [`Its state takes ${size}.`])];
 }

@@ -164,8 +164,7 @@ function statusFields(node: NodeReport): JsonValue {
     applicationHash: status.applicationHash ?? null,
     snapshotFailure: status.snapshotFailure ?? null,
     differsFrom: status.differsFrom ?? null,
-    storeBytes: jsonCount(status.storeBytes ?? 0),
-    storeMaxBytes: jsonCount(status.storeMaxBytes ?? 0),
+    ...quotaFields(status),
     compactRevision: jsonCount(status.compactRevision ?? 0),
     leases: status.leases ?? 0,
     watches: status.watches ?? 0,
@@ -175,6 +174,15 @@ function statusFields(node: NodeReport): JsonValue {
     aimedFaults: (status.aimedFaults ?? []).map((fault) => ({ ...fault })),
     revision: jsonCount(status.revision),
     keyCount: jsonCount(status.keyCount),
+  };
+}
+
+function quotaFields(status: NodeStatus): Record<string, JsonValue> {
+  return {
+    storeBytes: jsonCount(status.storeBytes ?? 0),
+    storeMaxBytes: jsonCount(status.storeMaxBytes ?? 0),
+    stateMachineBytes: jsonCount(status.stateMachineBytes ?? null),
+    stateMachineMaxBytes: jsonCount(status.stateMachineMaxBytes ?? null),
   };
 }
 

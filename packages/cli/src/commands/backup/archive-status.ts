@@ -28,19 +28,7 @@ export async function printArchiveStatus(context: CommandContext, location: stri
   if (lineages.length === 0) throw noArchiveError(location);
   const damage = lineages.flatMap(({ problems }) => problems.filter(({ isGap }) => isGap !== true));
   if (damage.length === 0) printer.line(`✓ ${location} is an intact archive.`);
-  for (const { folder, isReplaced, spans, problems } of lineages) {
-    const printRow = (name: string, text: string): void =>
-      printer.line(`  ${name.padEnd(12)} ${text}`);
-    printRow(
-      "lineage",
-      `${pathInArchive(location, folder)}${isReplaced ? " (replaced by a later one)" : ""}`,
-    );
-    for (const span of spans) printRow("restorable", restorableSpanText(span));
-    for (const problem of problems) {
-      if (problem.isGap === true) printRow("gap", problem.what);
-      else printRow(labelOf(problem), problemText(location, problem));
-    }
-  }
+  for (const lineage of lineages) printLineage(context, location, lineage);
   printer.printJsonDocument("ArchiveStatus", {
     archive: location,
     intact: damage.length === 0,
@@ -96,4 +84,26 @@ function lineageToJson(location: string, lineage: CheckedLineage): JsonValue {
 
 function restorePointToJson({ revision, timeMs }: ArchivePoint): JsonValue {
   return { revision: jsonCount(revision), time: timeText(timeMs) };
+}
+
+function printLineage(
+  { printer }: CommandContext,
+  location: string,
+  { folder, isReplaced, spans, problems }: CheckedLineage,
+): void {
+  const printRow = (name: string, text: string): void =>
+    printer.line(`  ${name.padEnd(12)} ${text}`);
+  printRow(
+    "lineage",
+    `${pathInArchive(location, folder)}${isReplaced ? " (replaced by a later one)" : ""}`,
+  );
+  for (const span of spans) printRow("restorable", restorableSpanText(span));
+  // Commands do not raise the revision, so the archive would otherwise seem empty.
+  if (spans.some(({ to }) => to.hasStateMachine === true)) {
+    printRow("application", "its state is included");
+  }
+  for (const problem of problems) {
+    if (problem.isGap === true) printRow("gap", problem.what);
+    else printRow(labelOf(problem), problemText(location, problem));
+  }
 }

@@ -1,10 +1,11 @@
+import type { NodeStatus } from "@quorate/wire";
 import { VERSION_OVERHEAD_BYTES } from "../mvcc/version-pins.ts";
 import type { OldVersions } from "../mvcc/version-store.ts";
 
 /** Limits on the size of the store and of its history. */
 export interface StoreLimits {
   /**
-   * The quota: a leader rejects puts once the current keys and values reach this size. Old versions
+   * The quota: a leader rejects puts once {@link bytesAgainstQuota} reaches this size. Old versions
    * do not count, because they are compacted when new writes need the space.
    */
   readonly maxBytes: number;
@@ -53,6 +54,17 @@ export function bytesAgainstQuota(
     Math.max(store.payloadBytes, store.keyCount * keyMinBytes) +
     MACHINE_QUOTA_FACTOR * (store.machineBytes ?? 0)
   );
+}
+
+/** What shares the quota, as a node's status reports it. */
+export function storeContents(
+  { payloadBytes, keyCount, machineBytes = 0 }: StoreSize,
+  limits: Pick<StoreLimits, "maxBytes" | "keyMinBytes">,
+): Required<Pick<NodeStatus, "keyCount" | "stateMachineBytes" | "stateMachineMaxBytes">> {
+  if (machineBytes === 0) return { keyCount, stateMachineBytes: null, stateMachineMaxBytes: null };
+  const roomBytes = limits.maxBytes - bytesAgainstQuota({ payloadBytes, keyCount }, limits);
+  const stateMachineMaxBytes = Math.ceil(Math.max(0, roomBytes) / MACHINE_QUOTA_FACTOR);
+  return { keyCount, stateMachineBytes: machineBytes, stateMachineMaxBytes };
 }
 
 /** The memory that old versions take, including a fixed overhead per version. */

@@ -1,3 +1,4 @@
+import { quotaRemedy } from "@quorate/wire";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import { tooManyLeasesMessage } from "../../kv/state/lease-table.ts";
 import type { StoreLimits } from "../../kv/state/store-limits.ts";
@@ -6,6 +7,7 @@ import {
   GUARANTEED_REPLIES_PER_SESSION,
   bytesAgainstQuota,
   overQuotaAllowanceBytes,
+  storeContents,
 } from "../../kv/state/store-limits.ts";
 import type { BackupRequests } from "../backup/backup-requests.ts";
 import type { Refusal } from "../refusal.ts";
@@ -82,9 +84,10 @@ export class StoreQuota {
     }
     if (!growsStore(request)) return null;
     const isFullByKeyCount = bytesAgainstQuota(this.#store, {}) < maxBytes;
-    const remedy = isFullByKeyCount
-      ? `each key counts as ${keyMinBytes} bytes under the node's memory limit, so delete keys`
-      : `delete keys${this.#store.machineBytes > 0 ? ", or shrink the state machine's state" : ""}`;
+    const cause = isFullByKeyCount
+      ? `each key counts as ${keyMinBytes} bytes under the node's memory limit, so `
+      : "";
+    const remedy = cause + quotaRemedy(storeContents(this.#store, this.#limits));
     const message =
       `the store has reached its limit of ${maxBytes} bytes (the nodes' setting store-max-bytes): ${remedy}; ` +
       "reads and deletes still work";

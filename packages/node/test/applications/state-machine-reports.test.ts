@@ -1,0 +1,54 @@
+/* What a member tells its operator about a state machine. */
+import assert from "node:assert/strict";
+import { DEFAULT_STORE_LIMITS, MACHINE_QUOTA_FACTOR } from "../../src/kv/state/store-limits.ts";
+import { MEMBER_METRICS } from "../../src/monitoring/member-metrics.ts";
+import { ListCluster } from "./list-cluster.ts";
+import { test } from "./scene.ts";
+
+const LIMIT_BYTES = 40 * 1024;
+const storeLimits = { ...DEFAULT_STORE_LIMITS, maxBytes: MACHINE_QUOTA_FACTOR * LIMIT_BYTES };
+
+function eventTexts(cluster: ListCluster, host: string, pattern: RegExp): string[] {
+  const { telemetry } = cluster.node(host).servingNode?.assembly ?? assert.fail();
+  const texts = telemetry.events.since(0, 10_000).events.map(({ text }) => text);
+  return texts.filter((text) => pattern.test(text));
+}
+
+/** The state's size and its limit. */
+function metricsOf(cluster: ListCluster): unknown[] {
+  const status = cluster.leader?.status() ?? assert.fail();
+  return MEMBER_METRICS.filter(([name]) => name.startsWith("quorate_state_machine_")).map(
+    (metric) => metric[2]({ ...status, proposals: { size: 0, failedCount: 0 } }),
+  );
+}
+
+test("state machine: the log and a refused put give the size of a state that fills the store, and blame no keys", async (scene) => {
+  const cluster = new ListCluster(scene, { storeLimits });
+  await scene.start(cluster);
+  for (const sizeKib of [35, 6]) await cluster.apply("fill", sizeKib * 1024);
+  await scene.runFor(15_000);
+  const lastText = () =>
+    eventTexts(cluster, cluster.leader?.host ?? "", /full store/u).at(-1) ?? "";
+  assert.match(lastText(), /are refused: shrink.*\(41 KiB of at most 40 KiB\)$/u);
+  await assert.rejects(scene.until(cluster.client.put("k", "v", { timeoutMs: 500 })), {
+    message: /: shrink the state machine's state \(41 KiB of at most 40 KiB\);/u,
+  });
+  await cluster.apply("drop");
+  await scene.runFor(15_000);
+  assert.match(lastText(), /nearly full.*state \(35 KiB of at most 40 KiB\)$/u);
+});
+
+test("state machine: the metrics have the state's size once it counts, and keys lower its limit", async (scene) => {
+  const cluster = new ListCluster(scene, { storeLimits });
+  await cluster.restart(cluster.hosts, { logsCalls: true });
+  await cluster.apply("fill", 1000);
+  assert.deepEqual(metricsOf(cluster), [null, null]);
+  await cluster.restart(cluster.hosts);
+  await scene.runFor(10_000);
+  const [sizeBytes, maxBytes] = metricsOf(cluster);
+  assert.deepEqual([Math.floor(Number(sizeBytes) / 100), maxBytes], [10, LIMIT_BYTES]);
+  await scene.until(cluster.client.put("k", "x".repeat(storeLimits.maxBytes / 2)));
+  assert.deepEqual(metricsOf(cluster), [sizeBytes, LIMIT_BYTES / 2]);
+  await scene.until(cluster.client.put("k", "x".repeat(storeLimits.maxBytes + 100)));
+  assert.deepEqual(metricsOf(cluster), [sizeBytes, 0]);
+});
