@@ -96,6 +96,11 @@ export class ReadFreshness {
     this.#unappliedCommit = null;
   }
 
+  /** Whether the state has been up to date at any time since the node started. */
+  get hasCaughtUp(): boolean {
+    return this.#lastKnownFreshAtMs !== null;
+  }
+
   /** The upper bound on the state's age, or {@link UNKNOWN_AGE_MS}. */
   ageMs(view: LiveView, lastApplied: LogIndex): number {
     const { electionTimeoutMs } = this.#node.identity;

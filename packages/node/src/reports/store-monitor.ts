@@ -1,6 +1,7 @@
 import { type LogEntry, type NodeId, quotaRemedy, writesRefusedWhenFull } from "@quorate/wire";
 import type { EffectiveConfig } from "../config/settings.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
+import type { ReadFreshness } from "../driver/read-freshness.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import { bytesAgainstQuota, storeContents } from "../kv/state/store-limits.ts";
@@ -13,6 +14,7 @@ interface Dependencies {
   readonly config: EffectiveConfig;
   readonly store: KvStateMachine;
   readonly driver: RaftDriver<KvResult>;
+  readonly readFreshness: ReadFreshness;
   readonly telemetry: Telemetry;
 }
 
@@ -29,6 +31,8 @@ export class StoreMonitor {
    * if full.
    */
   #reportedFullness = 0;
+  /** Whether the last maintenance entry, whose hash the next one checks, preceded a move to effects. */
+  #wasMoving = false;
 
   constructor(node: Dependencies) {
     this.#node = node;
@@ -46,6 +50,13 @@ export class StoreMonitor {
     if (result?.kind !== "maintained") return;
     this.#reportFullness();
     if (result.isConfirmed === true) this.#clearDivergenceAlarm(index);
+    const { store, readFreshness } = this.#node;
+    const isMoving = store.stateMachineLog === "moving";
+    // A new member replays old calls with handlers that may have been edited since the move. The
+    // logged state replaces the result, so a difference counts only if the log turns out to have none.
+    const mayBeObsolete = this.#wasMoving && !(isMoving && readFreshness.hasCaughtUp);
+    this.#wasMoving = isMoving;
+    if (mayBeObsolete) return;
     const { leaderId } = this.#node.driver.view();
     if (result.difference === null || leaderId === null || this.hashMismatchLeaderId === leaderId) {
       return;

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { DEFAULT_STORE_LIMITS, MACHINE_QUOTA_FACTOR } from "../../src/kv/state/store-limits.ts";
 import { MEMBER_METRICS } from "../../src/monitoring/member-metrics.ts";
 import { ListCluster } from "./list-cluster.ts";
-import { test } from "./scene.ts";
+import { type Scene, test } from "./scene.ts";
 
 const LIMIT_BYTES = 40 * 1024;
 const storeLimits = { ...DEFAULT_STORE_LIMITS, maxBytes: MACHINE_QUOTA_FACTOR * LIMIT_BYTES };
@@ -51,4 +51,34 @@ test("state machine: the metrics have the state's size once it counts, and keys 
   assert.deepEqual(metricsOf(cluster), [sizeBytes, LIMIT_BYTES / 2]);
   await scene.until(cluster.client.put("k", "x".repeat(storeLimits.maxBytes + 100)));
   assert.deepEqual(metricsOf(cluster), [sizeBytes, 0]);
+});
+
+/** The log then holds calls, and the hashes of the states that they led to. */
+async function logCalls(scene: Scene, cluster: ListCluster): Promise<void> {
+  for (const item of ["a", "b", "c"]) {
+    await cluster.apply("add", item);
+    await scene.runFor(11_000);
+  }
+}
+
+test("move to effects: a member that replays old calls with edited handlers reports no divergence", async (scene) => {
+  const cluster = new ListCluster(scene);
+  await cluster.restart(cluster.hosts, { logsCalls: true });
+  cluster.node("n3").crash();
+  await logCalls(scene, cluster);
+  await cluster.restart(["n1", "n2"]);
+  await cluster.restart(["n3"], { suffix: " edited" });
+  await scene.runFor(25_000);
+  await cluster.assertItems(["a", "b", "c"]);
+  assert.deepEqual(eventTexts(cluster, "n3", /diverged/u), []);
+});
+
+test("move to effects: a member whose handlers were edited too early reports its divergence", async (scene) => {
+  const cluster = new ListCluster(scene);
+  await cluster.restart(cluster.hosts, { logsCalls: true });
+  cluster.node("n3").crash();
+  await logCalls(scene, cluster);
+  await cluster.restart(["n3"], { suffix: " edited" });
+  await logCalls(scene, cluster);
+  assert.equal(cluster.node("n3").status()?.differsFrom, cluster.leader?.host);
 });
