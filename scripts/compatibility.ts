@@ -5,10 +5,11 @@
  */
 import "@quorate/testkit/private-environment";
 import assert from "node:assert/strict";
-import { existsSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { USER_ENVIRONMENT } from "@quorate/testkit/user-environment";
+import { programsOf, REPOSITORY } from "../packages/cli/test/system/manual.ts";
 import { startCluster } from "../packages/node/src/embedding/index.ts";
 import { createClusterKey, serializeClusterKey } from "../packages/wire/src/pki/index.ts";
 import * as programs from "./compatibility/programs.ts";
@@ -143,6 +144,27 @@ ${programs.cjsPrelude("quorate/client")}${programs.clusterTests("jest")}`;
     await assertSucceeds([tool("jest"), "--runInBand", ...files]),
     /did not exit/u,
   );
+});
+
+test("Jest starts a node with a state machine's module", async () => {
+  const app = project.write("awaiting.mts", `await 0;\n${programs.COUNTER}`);
+  const tests = `test("counts", async () => {
+  const cluster = await require("quorate/node").startCluster({ settings: { app: "${app}" } });
+  const added = cluster.client.application().apply("add", 2, { timeoutMs: 60000 });
+  expect(await added.finally(() => cluster.stop())).toBe(2);
+}, 120000);`;
+  await assertSucceeds([tool("jest"), project.write("module.test.js", tests)]);
+});
+
+test("Vitest runs the guide's test of a module that needs compiling", async () => {
+  const [ledger = "", , tests = ""] = programsOf("docs/guides/state-machine.md");
+  const modules = join(project.folder, "node_modules");
+  symlinkSync(join(REPOSITORY, "node_modules/zod"), join(modules, "zod"));
+  symlinkSync(join(tool("esbuild"), "../../esbuild"), join(modules, "esbuild"));
+  mkdirSync(join(project.folder, "src"));
+  project.write("src/currency.ts", "export enum Currency { Euro }");
+  project.write("src/ledger.ts", `export * from "./currency";\n${ledger}`);
+  await assertSucceeds([tool("vitest"), "run", project.write("ledger.spec.ts", tests)]);
 });
 
 test("Vitest runs the client and clusters, in processes and in threads", async () => {

@@ -38,6 +38,22 @@ export const WALL_NOW: () => number = Date.now;
 /** `performance.now`, captured because Sinon replaces the method on Node's own object. */
 export const MONOTONIC_NOW: () => number = performance.now.bind(performance);
 
+/**
+ * Takes the place of the `import()` of a user's module. By default that throws in Jest's context, and
+ * Jest also replaces `process` and `createRequire`. It works in a file that the real `require` loaded.
+ */
+export async function importInAnyRealm(href: string): Promise<unknown> {
+  try {
+    return await import(href);
+  } catch (error) {
+    const { code } = Object(error) as { code?: unknown };
+    if (!String(code).startsWith("ERR_VM_DYNAMIC_IMPORT_CALLBACK_MISSING")) throw error;
+    const host = process.getBuiltinModule("node:vm").runInThisContext("process") as typeof process;
+    const hostRequire = host.getBuiltinModule("node:module").createRequire(__filename);
+    return (hostRequire("./host-import.cjs") as typeof importInAnyRealm)(href);
+  }
+}
+
 /** Built on promises, which tests never fake, because no module exports the real `queueMicrotask`. */
 export function queueMicrotask(task: () => void): void {
   Promise.resolve()

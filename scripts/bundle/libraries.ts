@@ -58,6 +58,7 @@ const portable: Plugin = {
               `const ${names.replaceAll(" as ", ": ")} = process.getBuiltinModule(${from})`,
           )
           .replaceAll("[Symbol.asyncDispose]", "[ASYNC_DISPOSE]")
+          .replace("import(pathToFileURL(", "importInAnyRealm(pathToFileURL(")
           .replace('import.meta.dirname, "../../../../bin"', '__dirname, "../bin"')
           .replaceAll(
             /import\.meta\.resolve\("#(\w+-thread)"\)/gu,

@@ -18,6 +18,16 @@ const THREAD_HEAP_SHARE = 1 / 3;
 const LOAD_FAILURE_REMEDY = "run it with node to see where";
 const COMMONJS_REMEDY =
   'in a CommonJS project, set "type": "module" in package.json, or rename it to end in .mts or .mjs';
+const BUNDLE_REMEDY = "bundle the module first (docs/guides/state-machine.md#under-jest-or-vitest)";
+/** By error code. A test runner or a compiler accepts these modules, but Node.js does not. */
+const REMEDIES: ReadonlyMap<unknown, string> = new Map([
+  ["ERR_UNSUPPORTED_TYPESCRIPT_SYNTAX", BUNDLE_REMEDY],
+  ["ERR_UNSUPPORTED_DIR_IMPORT", BUNDLE_REMEDY],
+  [
+    "ERR_MODULE_NOT_FOUND",
+    `install what it imports and name each file in full, or ${BUNDLE_REMEDY}`,
+  ],
+]);
 /** What V8 says about a module's syntax in a CommonJS file. These errors have no code. */
 const MODULE_SYNTAX_ERROR = /import statement outside a module|Unexpected token 'export'/u;
 /**
@@ -106,10 +116,17 @@ async function withConfigError<T>(
   } catch (error) {
     const problem = `${path} ${failureText}: ${error instanceof Error ? error.message : String(error)}`;
     const isCommonJs =
-      error instanceof SyntaxError &&
+      error instanceof Error &&
+      error.name === "SyntaxError" &&
       !/\.m[jt]s$/u.test(path) &&
       MODULE_SYNTAX_ERROR.test(error.message);
-    const fault = { key: "app", problem, remedy: isCommonJs ? COMMONJS_REMEDY : remedy };
-    throw Object.assign(new ConfigError([fault]), { cause: error });
+    const knownRemedy = isCommonJs
+      ? COMMONJS_REMEDY
+      : REMEDIES.get((Object(error) as { code?: unknown }).code);
+    const fault = { key: "app", problem, remedy: knownRemedy ?? remedy };
+    const failure = Object.assign(new ConfigError([fault]), { cause: error });
+    // A test runner shows only the message.
+    if (knownRemedy !== undefined) failure.message += `; ${knownRemedy}`;
+    throw failure;
   }
 }
