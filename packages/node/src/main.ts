@@ -14,7 +14,7 @@ import { claimApplication, resetApplication } from "./embedding/application-clai
 import { loadApplication } from "./embedding/application-module.ts";
 import type { AnyApplication } from "./kv/application.ts";
 import { enableManualGc } from "./kv/memory/dropped-memory.ts";
-import { type LogFile, StandardOutput } from "./reports/log-file.ts";
+import { isSameFile, LogFile, StandardOutput } from "./reports/log-file.ts";
 import { createLogger, openDestination, readableOnTerminal } from "./reports/log.ts";
 import { checkConfig } from "./inspection/check-config.ts";
 import {
@@ -98,6 +98,7 @@ async function run(parsedConfig: NodeConfig): Promise<void> {
   const destination = openLog(config);
   if (destination === null) return;
   const log = createLogger(config, readableOnTerminal(destination));
+  if (config.app !== undefined) guardApplicationOutput(destination);
   const daemonState: DaemonState = { server: null };
   exitOnUnhandled(log, () =>
     daemonState.server === null ? null : saveLastTrace(daemonState.server),
@@ -110,6 +111,12 @@ async function run(parsedConfig: NodeConfig): Promise<void> {
   const notice = memoryNotice(config, memoryLimitBytes());
   if (notice !== null) log[notice.level](notice.text);
   await serve(config, log, signals, daemonState);
+}
+
+/** What an application prints must neither outgrow the log's limit, nor stop a node on a full disk. */
+function guardApplicationOutput(destination: LogFile | StandardOutput): void {
+  if (destination instanceof LogFile) setInterval(() => destination.checkSize(), 1000).unref();
+  for (const stream of [process.stdout, process.stderr]) stream.on("error", () => undefined);
 }
 
 interface DaemonState {
@@ -159,7 +166,7 @@ async function serve(
     const { listenAddress: address, bootId } = server;
     const readyLogFields = { pid: process.pid, address, bootId, clusterId: config.clusterId };
     log.info(readyLogFields, "ready");
-    if (config.logFile !== null) {
+    if (config.logFile !== null && !isSameFile(config.logFile, 1)) {
       createLogger(config, readableOnTerminal(new StandardOutput())).info(readyLogFields, "ready");
     }
   } catch (error) {

@@ -69,6 +69,11 @@ export class ThreadRunner implements HandlerRunner {
       argv: process.argv.slice(1),
       resourceLimits: maxOldGenerationSizeMb === Infinity ? {} : { maxOldGenerationSizeMb },
     });
+    // Node's own pipe ends at the first failed write, and the thread would buffer all later output.
+    for (const stream of ["stdout", "stderr"] as const) {
+      worker[stream].unpipe().resume();
+      worker[stream].on("data", (chunk: Buffer) => process[stream].write(chunk));
+    }
     this.#workers.add(worker);
     return worker.once("exit", () => this.#workers.delete(worker));
   }

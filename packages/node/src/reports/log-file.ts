@@ -27,7 +27,7 @@ export interface LogFileOptions {
  * never stops the node.
  *
  * Rotation copies the file and then truncates it, instead of renaming it. The process's standard
- * error is redirected to this file too, and would follow a rename. Fatal errors from Node.js would
+ * streams may go to this file too, and would follow a rename. Fatal errors from Node.js would
  * then end up in the rotated file.
  */
 export class LogFile implements DestinationStream {
@@ -53,6 +53,16 @@ export class LogFile implements DestinationStream {
     this.#firstLine ??= line;
     if (this.#sizeBytes >= this.#rotateAtBytes) this.#rotateOrReopen();
     this.#sizeBytes += this.#lineWriter.write(this.#descriptor, line);
+  }
+
+  /** Rotates a file that an application has filled through the standard streams. */
+  checkSize(): void {
+    try {
+      this.#sizeBytes = fs.fstatSync(this.#descriptor).size;
+    } catch {
+      // The count of this object's own writes still holds.
+    }
+    if (this.#sizeBytes >= this.#rotateAtBytes) this.#rotateOrReopen();
   }
 
   /** Reopens the path after the file was moved or removed. Returns whether that succeeded. */
@@ -125,7 +135,7 @@ export class LogFile implements DestinationStream {
 }
 
 /** Whether `path` still names the open file. True if that cannot be determined. */
-function isSameFile(path: string, descriptor: number): boolean {
+export function isSameFile(path: string, descriptor: number): boolean {
   try {
     const pathStats = fs.statSync(path, { throwIfNoEntry: false });
     const descriptorStats = fs.fstatSync(descriptor);

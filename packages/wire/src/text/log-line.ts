@@ -10,7 +10,7 @@ const LEVELS: Readonly<Record<number, string>> = {
 };
 
 /** Fields that have their own column, or are the same on every line. */
-const OMITTED_FIELDS = new Set(["level", "time", "msg", "pid", "hostname", "nodeId", "name"]);
+const OMITTED_FIELDS = new Set(["level", "time", "msg", "pid", "hostname", "nodeId"]);
 
 function formatTime(value: unknown): string {
   if (typeof value !== "number" && typeof value !== "string") return "-";

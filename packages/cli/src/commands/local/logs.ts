@@ -31,8 +31,19 @@ interface NodeLog {
   readonly reader: LogTailer;
 }
 
+/** An application may print any text, which would break a program that parses each line. */
+function asJson(line: string): string {
+  try {
+    JSON.parse(line);
+    if (line.startsWith("{")) return line;
+  } catch {
+    // It is wrapped below.
+  }
+  return JSON.stringify({ msg: line });
+}
+
 function printLine(context: CommandContext, line: string, prefix: string, isRaw: boolean): void {
-  context.printer.bytes(`${prefix}${isRaw ? line : formatLogLine(line)}\n`);
+  context.printer.bytes(`${prefix}${isRaw ? asJson(line) : formatLogLine(line)}\n`);
 }
 
 function nodeIdPrefix(context: CommandContext, log: NodeLog, logs: readonly NodeLog[]): string {
@@ -105,7 +116,7 @@ export function addLogsCommand({ program, runAction }: CommandLine): void {
       wholeNumberArgument("-n", 0, 1e6),
       100,
     )
-    .option("--raw", "print the original JSON lines", false)
+    .option("--raw", "print the original JSON lines, and other text in the field msg", false)
     .addHelpText("after", EXAMPLES)
     .action((nodes: string[], options: LogsOptions) =>
       runAction((context) => printLogs(context, nodes, options)),

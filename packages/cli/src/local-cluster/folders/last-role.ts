@@ -3,10 +3,10 @@ import type { NodeId, Role } from "@quorate/wire";
 import { readLogTail } from "./node-log.ts";
 
 /**
- * How many lines at the end of a node's text log are searched. By default a node writes no line for
- * a commit, so this many lines reach far back in time.
+ * How many lines at the end of a node's text log are searched first. They reach far back in time,
+ * unless an application prints a lot.
  */
-const LINES_MAX = 1000;
+const RECENT_LINES = 1000;
 
 const ROLE_AFTER_EVENT: ReadonlyMap<unknown, Role> = new Map([
   ["started", "follower"],
@@ -28,7 +28,8 @@ export function lastRoles(
   nodes: readonly { readonly id: NodeId; readonly logPath: string }[],
 ): ReadonlyMap<NodeId, Role> {
   const found = nodes.flatMap(({ id, logPath }) => {
-    const last = lastRoleIn(readLogTail(logPath, LINES_MAX));
+    const last =
+      lastRoleIn(readLogTail(logPath, RECENT_LINES)) ?? lastRoleIn(readLogTail(logPath, Infinity));
     return last === null ? [] : [{ id, ...last }];
   });
   return new Map(found.toSorted((a, b) => b.term - a.term).map(({ id, role }) => [id, role]));
@@ -37,7 +38,8 @@ export function lastRoles(
 function lastRoleIn(lines: readonly string[]): LoggedRole | null {
   let last: LoggedRole | null = null;
   let isStopping = false;
-  for (const { event, term, role } of lines.map(parseLogLine)) {
+  const events = lines.filter((line) => line.includes('"event"'));
+  for (const { event, term, role } of events.map(parseLogLine)) {
     // A leader transfers leadership while it shuts down, so role changes after "stopping" are
     // ignored until the next start.
     isStopping = event === "stopping" || (isStopping && event !== "started");

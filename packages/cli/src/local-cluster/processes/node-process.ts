@@ -129,8 +129,8 @@ export function spawnNode(
       cwd: nodeDirectory,
       env: daemonEnvironment(),
       detached: true,
-      // The daemon opens the log file itself. Only what the runtime prints in a crash goes here.
-      stdio: ["ignore", "ignore", logFd],
+      // The daemon opens the log file itself. These get an application's output, and a crash's.
+      stdio: ["ignore", logFd, logFd],
     });
   } finally {
     closeSync(logFd);
