@@ -37,11 +37,6 @@ export interface CallRequest<Result> {
    */
   readonly allowedReplyDelayMs?: () => number;
   /**
-   * Set for a command to an application (a user-supplied state machine). Older clusters do not
-   * deduplicate such commands, even within a session.
-   */
-  readonly isApplicationCommand?: true;
-  /**
    * Set if the caller can do without this request. An interactive client of a slow cluster then
    * ends it with a {@link LeaderStalledError} if the leader does not commit it in the usual time.
    */

@@ -140,12 +140,14 @@ export class CallRunner {
 
   /**
    * Runs a write. `build` creates the request. Its `session` argument returns the write's session
-   * id and serial number, or null if no session is used.
+   * id and serial number, or null if no session is used. `isCommand` marks a command for the user's
+   * state machine.
    */
   write<Result>(
     sizeBytes: number,
     limits: RequestLimits,
     build: (session: () => SessionOperation | null) => CallRequest<Result>,
+    isCommand = false,
   ): Promise<Result> {
     const trace = hasRequestSubscribers() ? this.#trace(build(() => null)) : null;
     if (this.#unreportedHistoryError !== null) {
@@ -161,8 +163,7 @@ export class CallRunner {
         const send: SendWrite<Result> = (getSessionOperation, remainingLimits, sessionWrite) => {
           const request = build(getSessionOperation ?? (() => null));
           const isDeduplicated =
-            getSessionOperation !== null &&
-            (request.isApplicationCommand !== true || sessions.deduplicatesCommands);
+            getSessionOperation !== null && (!isCommand || sessions.deduplicatesCommands);
           this.#startCall({
             request: isDeduplicated
               ? request
@@ -177,7 +178,7 @@ export class CallRunner {
           });
         };
         const { stack } = this.context.platform;
-        new SessionWrite(sessions, stack, { limits, send, owner, trace }).begin(limits);
+        new SessionWrite(sessions, stack, { isCommand, limits, send, owner, trace }).begin(limits);
       }
     });
   }
@@ -435,6 +436,7 @@ type SendWrite<Result> = (
 ) => void;
 
 interface WriteSpec<Result> {
+  readonly isCommand: boolean;
   readonly limits: RequestLimits;
   readonly send: SendWrite<Result>;
   readonly owner: CallOwner<Result>;
@@ -467,7 +469,7 @@ class SessionWrite<Result> implements CallOwner<Result> {
    * Otherwise waits for a slot.
    */
   begin(limits: RequestLimits): void {
-    const slot = this.#sessions.tryTakeSlot();
+    const slot = this.#sessions.tryTakeSlot(this.#spec.isCommand);
     if (slot === null) {
       this.#waitForSlotAndSend().catch((error: unknown) => this.failed(error));
       return;
@@ -507,7 +509,7 @@ class SessionWrite<Result> implements CallOwner<Result> {
 
   async #waitForSlotAndSend(): Promise<void> {
     try {
-      const slot = await this.#sessions.waitForSlot(() => this.#limitsLeft());
+      const slot = await this.#sessions.waitForSlot(this.#spec.isCommand, () => this.#limitsLeft());
       this.#send(slot, this.#limitsLeft());
     } catch (error) {
       if (!(error instanceof LeaderStalledError)) throw error;

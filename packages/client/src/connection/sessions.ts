@@ -47,6 +47,7 @@ export interface WriteSlot {
 }
 
 interface Waiter {
+  readonly isCommand: boolean;
   readonly limits: () => RequestLimits;
   readonly resolve: (slot: WriteSlot) => void;
   readonly reject: (error: RequestError) => void;
@@ -65,6 +66,12 @@ const SERIAL_WINDOW_SIZE = 64;
 const SESSIONS_MAX = 6;
 
 /**
+ * One command that waits for a slow handler stops its session's window. So commands never use the
+ * last session, in which the store's writes can go on.
+ */
+const COMMAND_SESSIONS_MAX = SESSIONS_MAX - 1;
+
+/**
  * The timeout for opening an extra session when the open sessions have no free slot. If the attempt
  * fails, the waiting writes keep waiting for a slot in those sessions. The next write that has to
  * wait starts another attempt.
@@ -76,7 +83,8 @@ const KEEP_ALIVE_FRACTION = 1 / 3;
 
 /**
  * The sessions of one client. The first write opens a session. If all slots are taken, extra
- * sessions are opened, and later closed when idle. Writes get slots in FIFO order.
+ * sessions are opened, and later closed when idle. Writes get slots in FIFO order, except that commands
+ * pass over the last session.
  */
 export class Sessions {
   /**
@@ -85,10 +93,12 @@ export class Sessions {
    */
   deduplicatesCommands = false;
   readonly #options: SessionsOptions;
-  /** The open sessions, oldest first. While writes are waiting, none of them has a free slot. */
+  /** The open sessions, oldest first. None of them has a free slot that a waiting write may take. */
   #openSessions: Session[] = [];
   #pendingOpenCall: SharedCall<void> | null = null;
   readonly #waiters: Set<Waiter> = new Set();
+  /** The waiters that are not commands. */
+  readonly #storeWaiters: Set<Waiter> = new Set();
   #isClosed = false;
 
   constructor(options: SessionsOptions) {
@@ -96,8 +106,11 @@ export class Sessions {
   }
 
   /** Null if no open session has a free slot. */
-  tryTakeSlot(): WriteSlot | null {
-    for (const session of this.#openSessions) if (session.hasFreeSlot) return session.takeSlot();
+  tryTakeSlot(isCommand: boolean): WriteSlot | null {
+    for (const session of this.#openSessions) {
+      if (isCommand && session === this.#openSessions[COMMAND_SESSIONS_MAX]) break;
+      if (session.hasFreeSlot) return session.takeSlot();
+    }
     return null;
   }
 
@@ -107,12 +120,12 @@ export class Sessions {
    * @throws RequestError if no session could be opened, if all sessions expired during the wait
    * (`sessionExpired`), or if the write timed out or was canceled.
    */
-  async waitForSlot(limits: () => RequestLimits): Promise<WriteSlot> {
+  async waitForSlot(isCommand: boolean, limits: () => RequestLimits): Promise<WriteSlot> {
     if (this.#openSessions.length === 0) await this.#startOrJoinOpenCall().wait(limits());
     if (this.#openSessions.length === 0) {
       throw notSentError("sessionExpired", "the session expired");
     }
-    return await (this.tryTakeSlot() ?? this.#queueForSlot(limits));
+    return await (this.tryTakeSlot(isCommand) ?? this.#queueForSlot(isCommand, limits));
   }
 
   /**
@@ -130,6 +143,8 @@ export class Sessions {
     if (!this.#openSessions.includes(session)) return;
     this.#openSessions = this.#openSessions.filter((other) => other !== session);
     if (this.#openSessions.length === 0) this.#failWaiters("sessionExpired", "the session expired");
+    // Commands may now use what was the last session, and a new one must not overtake those that wait.
+    this.#serveWaiters();
   }
 
   /** Fails the waiting writes and closes the sessions. */
@@ -149,11 +164,12 @@ export class Sessions {
     for (const session of this.#openSessions) this.forget(session);
   }
 
-  #queueForSlot(limits: () => RequestLimits): Promise<WriteSlot> {
+  #queueForSlot(isCommand: boolean, limits: () => RequestLimits): Promise<WriteSlot> {
     const { timeoutMs, signal } = limits();
     const { promise, resolve, reject } = deferred<WriteSlot>();
-    const waiter: Waiter = { limits, resolve, reject };
+    const waiter: Waiter = { isCommand, limits, resolve, reject };
     const fail = (code: "timeout" | "canceled", message: string): void => {
+      this.#storeWaiters.delete(waiter);
       if (this.#waiters.delete(waiter)) reject(notSentError(code, message));
     };
     const timer = atDeadline(this.#options.stack, timeoutMs, () =>
@@ -162,6 +178,7 @@ export class Sessions {
     const onAbort = (): void => fail("canceled", "the request was canceled by its abort signal");
     addAbortListener(signal, onAbort);
     this.#waiters.add(waiter);
+    if (!isCommand) this.#storeWaiters.add(waiter);
     if (signal?.aborted === true) onAbort();
     this.#openExtraSession();
     return promise.finally(() => {
@@ -171,17 +188,21 @@ export class Sessions {
   }
 
   #serveWaiters(): void {
-    for (const waiter of this.#waiters) {
-      const slot = this.tryTakeSlot();
-      if (slot === null) return;
-      this.#waiters.delete(waiter);
-      waiter.resolve(slot);
+    for (const waiters of [this.#waiters, this.#storeWaiters]) {
+      for (const waiter of waiters) {
+        const slot = this.tryTakeSlot(waiter.isCommand);
+        if (slot === null) break;
+        this.#waiters.delete(waiter);
+        this.#storeWaiters.delete(waiter);
+        waiter.resolve(slot);
+      }
     }
   }
 
   #failWaiters(code: RequestError["code"], message: string): void {
     for (const { reject } of this.#waiters) reject(notSentError(code, message));
     this.#waiters.clear();
+    this.#storeWaiters.clear();
   }
 
   #openExtraSession(): void {

@@ -100,6 +100,11 @@ export class NodeService {
     } else this.#route(request, context, reply);
   }
 
+  /** Whether such a request can wait for a state machine's handler, here or at the leader. */
+  waitsForHandler(type: ClientRequest["type"]): boolean {
+    return (type === "Apply" || type === "Query") && this.#node.store.machine !== null;
+  }
+
   /** Estimates the memory needed for the records that `request` would return if it ran now. */
   estimateReplyBytes(request: ClientRequest): number {
     return this.#replyMemory.estimate(request);

@@ -33,7 +33,10 @@ const LEASE_ID_BYTES = 64;
 const ASSUMED_REPLY_BYTES = 256 * 1024;
 
 type Condition<Request> = boolean | ((request: Request) => boolean);
-type Store = Pick<KvStateMachine, "replySize" | "leaseCount" | "applicationCost">;
+type Store = Pick<
+  KvStateMachine,
+  "replySize" | "leaseCount" | "applicationCost" | "stateMachineLog"
+>;
 
 /** The properties of one request type. `Copy` is the return type of `withCopiedKeys`. */
 interface Traits<Request, Copy = Request> {
@@ -215,7 +218,10 @@ const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<R
     ...DEFAULT_TRAITS,
     pendingBytes: pendingBytesWithFrame,
     replyBytes: (_request, store) => store.applicationCost.replyBytes,
-    estimateApplyWork: (_request, _estimate, store) => store.applicationCost.meanCommandWork,
+    // A command that waits for its handler must not hold its user's share of the work in flight.
+    // `EntryChain` limits its effects instead.
+    estimateApplyWork: (_request, _estimate, store) =>
+      store.stateMachineLog === "effects" ? 0 : store.applicationCost.meanCommandWork,
     reservesReplyMemory: "always",
     addedBytes: ({ command }) => command.length,
   },

@@ -29,6 +29,7 @@ function defineList({ logsCalls = false, suffix = "" }: Module) {
     .command("claim", Number, ({ items }, sizeBytes) => items.push("x".repeat(sizeBytes)), {
       allowWhenFull: true,
     })
+    .command("echo", String, (_state, text) => text)
     .command("slow", ({ items }) => items.push("slow"))
     .command("endless", ({ items }) => items.push("endless"))
     .command("drop", ({ items }) => void items.pop())

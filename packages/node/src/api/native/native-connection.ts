@@ -106,6 +106,8 @@ export class NativeConnection implements ConnectionHandlers {
   /** Whether the client can decode the error codes and events of access control. */
   readonly #supportsAccessControl: boolean;
   #pendingCount = 0;
+  /** The part of `#pendingCount` that is for a state machine's handlers. */
+  #pendingCallCount = 0;
   #pendingPutBytes = 0;
   /**
    * The size of the latest request's frame. It stays valid while that request waits for admission,
@@ -341,9 +343,10 @@ export class NativeConnection implements ConnectionHandlers {
     if (grantedBytes > 0) account.charge("pending", grantedBytes);
     const valueBytes = request.type === "Put" ? request.value.length : 0;
     this.#pendingCount += 1;
+    if (this.#options.service.waitsForHandler(request.type)) this.#pendingCallCount += 1;
     this.#pendingPutBytes += valueBytes;
     if (
-      this.#pendingCount >= PENDING_REQUESTS_MAX ||
+      this.#hasMorePendingThan(PENDING_REQUESTS_MAX - 1) ||
       this.#pendingPutBytes >= PENDING_PUT_MAX_BYTES
     ) {
       this.admission.setTooManyPending(true);
@@ -372,7 +375,7 @@ export class NativeConnection implements ConnectionHandlers {
     valueBytes: number,
   ): ReplyCallback {
     return (reply) => {
-      this.#finishRequest(bytes, valueBytes);
+      this.#finishRequest(type, bytes, valueBytes);
       if (type === "LeaseKeepAlive") this.#sendKeepAliveReply(reply);
       else if (reply.type === "ApplyReply") {
         this.#replies.whenQueueHasSpace(reply.answer?.length ?? 0, () =>
@@ -493,16 +496,30 @@ export class NativeConnection implements ConnectionHandlers {
   /** Ends a read whose reply will not be built. */
   #dropRead(request: ClientRequest): void {
     if (isLongPoll(request)) this.#longPolls.end(request);
-    else this.#finishRequest(pendingBytes(request));
+    else this.#finishRequest(request.type, pendingBytes(request));
+  }
+
+  /**
+   * Calls that wait behind a slow handler must not keep the client's puts and keep-alives unread. So
+   * they count only once memory gets short: pausing then keeps their order, which refusals would not.
+   */
+  #hasMorePendingThan(count: number): boolean {
+    if (this.#pendingCount <= count) return false;
+    const { account } = this.#memory;
+    return (
+      this.#pendingCount - this.#pendingCallCount > count ||
+      !account.hasRoom("pending", account.maxReservationBytes / 2)
+    );
   }
 
   /** Call when a request has been replied to or cancelled. */
-  #finishRequest(bytes: number, valueBytes = 0): void {
+  #finishRequest(type: ClientRequest["type"], bytes: number, valueBytes = 0): void {
     this.#memory.release("pending", bytes);
     this.#pendingCount -= 1;
+    if (this.#options.service.waitsForHandler(type)) this.#pendingCallCount -= 1;
     this.#pendingPutBytes -= valueBytes;
     if (
-      this.#pendingCount <= PENDING_REQUESTS_MAX / 2 &&
+      !this.#hasMorePendingThan(PENDING_REQUESTS_MAX / 2) &&
       this.#pendingPutBytes <= PENDING_PUT_MAX_BYTES / 2
     ) {
       this.admission.setTooManyPending(false);

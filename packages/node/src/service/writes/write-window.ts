@@ -89,7 +89,7 @@ export class WriteWindow {
    * the caller must pass it to {@link add}.
    */
   tryAdmit(request: WriteRequest, { address }: Caller): boolean {
-    const sizeBytes = loggedBytes(request);
+    const sizeBytes = this.#sizeOf(request);
     if (sizeBytes >= LARGE_WRITE_MIN_BYTES || this.#queues.has(address)) return false;
     return this.#logGrowthAllowance.tryAdmit(address, sizeBytes);
   }
@@ -104,7 +104,7 @@ export class WriteWindow {
    * request is charged to the node's memory budget until it is answered.
    */
   add(write: Write, { address }: Caller): void {
-    const sizeBytes = loggedBytes(write.request);
+    const sizeBytes = this.#sizeOf(write.request);
     const canSkipQueue = this.#queues.size === 0 && this.#fitsInWindow(sizeBytes);
     if (canSkipQueue && this.#logGrowthAllowance.tryAdmit(address, sizeBytes)) {
       this.#proposeAndTrack(write, sizeBytes);
@@ -125,6 +125,15 @@ export class WriteWindow {
       const callerWrites = [...queue].filter((write) => write.context === context);
       this.#refuse(address, callerWrites, DISCONNECTED);
     }
+  }
+
+  /**
+   * A command may wait long for its handler, so it must hold no room meanwhile. It passes through
+   * here only to keep its place. Its effects are counted later, by {@link tryGrowLog}.
+   */
+  #sizeOf(request: WriteRequest): number {
+    const logsEffects = request.type === "Apply" && this.#node.store.stateMachineLog === "effects";
+    return logsEffects ? 0 : loggedBytes(request);
   }
 
   #refuse(address: string, writes: readonly QueuedWrite[], refusal: Refusal): void {
