@@ -1,12 +1,12 @@
 /** Proves that no client can exhaust or stall a full node under a real memory limit. */
 import "@quorate/testkit/private-environment";
 import "./terminal/closed-output.ts";
-import { report, Terminal } from "./deploy/terminal.ts";
+import { Terminal } from "./deploy/terminal.ts";
 import { proveExhaustion } from "./exhaustion/exhaustion-proof.ts";
 import { LimitedCluster } from "./exhaustion/limited-cluster.ts";
-import { MemoryCgroup } from "./exhaustion/memory-cgroup.ts";
+import { limitThreeNodes } from "./exhaustion/memory-cgroup.ts";
 import { proveInFolder } from "./prove/parts.ts";
-import { INTERRUPTED, readOptions } from "./terminal/read-options.ts";
+import { readOptions } from "./terminal/read-options.ts";
 import { requireFreePorts } from "./terminal/own-ports.ts";
 
 const HELP = `Usage: node --conditions=@quorate/source scripts/exhaustion.ts [options]
@@ -20,8 +20,6 @@ const HELP = `Usage: node --conditions=@quorate/source scripts/exhaustion.ts [op
 
 Three secure nodes run under a limit of 512 MiB each. It is skipped unless it may create child cgroups.
 `;
-
-const LIMIT_BYTES = 512 * 1024 * 1024;
 
 async function main(): Promise<number> {
   const { values } = readOptions("scripts/exhaustion.ts", {
@@ -42,18 +40,8 @@ async function main(): Promise<number> {
   }
   await requireFreePorts(basePort, 23);
   await using resources = new AsyncDisposableStack();
-  const limits: MemoryCgroup[] = [];
-  try {
-    for (const id of ["n1", "n2", "n3"]) {
-      const limit = new MemoryCgroup(`quorate-${process.pid}-${id}`, LIMIT_BYTES);
-      limits.push(resources.adopt(limit, () => limit.remove()));
-    }
-  } catch (error) {
-    report("skipped", `cannot set a memory limit in a child cgroup: ${String(error)}`);
-    return 0;
-  }
-  const stop = (): void => void resources.disposeAsync().finally(() => process.exit(INTERRUPTED));
-  process.on("SIGINT", stop).on("SIGTERM", stop);
+  const limits = limitThreeNodes(resources);
+  if (limits === null) return 0;
   const flags = electionMs === undefined ? [] : [`--election-timeout-ms=${electionMs}`];
   return await proveInFolder("exhaustion", async (folder) => {
     const terminal = new Terminal(folder);

@@ -26,6 +26,7 @@ jobs:
           - fuzz
           - chaos
           - exhaustion
+          - full-queue
           - large-state
           - long
           - manual

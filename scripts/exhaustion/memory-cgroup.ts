@@ -1,5 +1,9 @@
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { report } from "../deploy/terminal.ts";
+import { INTERRUPTED } from "../terminal/read-options.ts";
+
+const LIMIT_BYTES = 512 * 1024 * 1024;
 
 /** A memory limit, as a child of this process's own cgroup (v1 or v2). */
 export class MemoryCgroup {
@@ -27,6 +31,26 @@ export class MemoryCgroup {
   remove(): void {
     if (existsSync(this.#path)) rmdirSync(this.#path);
   }
+}
+
+/**
+ * Adds three limits of 512 MiB to `resources`, which a signal then disposes of. If this process may
+ * not set them, it reports the proof as skipped, and returns null.
+ */
+export function limitThreeNodes(resources: AsyncDisposableStack): MemoryCgroup[] | null {
+  const limits: MemoryCgroup[] = [];
+  try {
+    for (const id of ["n1", "n2", "n3"]) {
+      const limit = new MemoryCgroup(`quorate-${process.pid}-${id}`, LIMIT_BYTES);
+      limits.push(resources.adopt(limit, () => limit.remove()));
+    }
+  } catch (error) {
+    report("skipped", `cannot set a memory limit in a child cgroup: ${String(error)}`);
+    return null;
+  }
+  const stop = (): void => void resources.disposeAsync().finally(() => process.exit(INTERRUPTED));
+  process.on("SIGINT", stop).on("SIGTERM", stop);
+  return limits;
 }
 
 function ownCgroup(): { readonly parent: string; readonly limitFile: string } {

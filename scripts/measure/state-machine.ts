@@ -6,31 +6,35 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import { LocalNodes } from "./local-nodes.ts";
+import { measureFailovers, QUEUE_MACHINE } from "./queue-failover.ts";
 
 const USAGE = `Usage: node --conditions=@quorate/source scripts/measure/state-machine.ts OTHER_CLONE
        node --conditions=@quorate/source scripts/measure/state-machine.ts --objects COUNT
+       node --conditions=@quorate/source scripts/measure/state-machine.ts --queue COUNT [--seconds 60] [CLONE]
 
 The first form compares rates in three rounds. The second moves a state of that many objects from
-defineApplication to defineStateMachine, loads it, and counts the elections.
+defineApplication to defineStateMachine, loads it, and counts the elections. The third keeps that many
+objects in a busy queue, and measures the time from a leader's kill to the next put and the next command.
 `;
 const BASE_PORT = 7641;
 const CHUNK = 5000;
+const LEDGER_MACHINE = `({ accounts: new Map() })
+  .command("open", Number, ({ accounts }, count) => {
+    while (count-- > 0) accounts.set(accounts.size, { name: "user" + accounts.size, balance: 0 });
+  })
+  .command("transfer", Number, ({ accounts }, n) => {
+    accounts.get(n % accounts.size).balance -= 1;
+    return (accounts.get((n + 1) % accounts.size).balance += 1);
+  })
+  .query("balance", Number, ({ accounts }, n) => accounts.get(n % accounts.size).balance)`;
 
 const folder = mkdtempSync(join(tmpdir(), "quorate-measure-"));
 process.once("exit", () => rmSync(folder, { recursive: true, force: true }));
 
-function writeModule(clone: string, define: string): string[] {
+function writeModule(clone: string, define: string, machine = LEDGER_MACHINE): string[] {
   const path = join(folder, "app.mjs");
   const source = `import * as quorate from "${pathToFileURL(resolve(clone, "dist/client.js")).href}";
-    export default (quorate.${define} ?? quorate.defineApplication)({ accounts: new Map() })
-      .command("open", Number, ({ accounts }, count) => {
-        while (count-- > 0) accounts.set(accounts.size, { name: "user" + accounts.size, balance: 0 });
-      })
-      .command("transfer", Number, ({ accounts }, n) => {
-        accounts.get(n % accounts.size).balance -= 1;
-        return (accounts.get((n + 1) % accounts.size).balance += 1);
-      })
-      .query("balance", Number, ({ accounts }, n) => accounts.get(n % accounts.size).balance);`;
+    export default (quorate.${define} ?? quorate.defineApplication)${machine};`;
   writeFileSync(path, source);
   return ["--app", path];
 }
@@ -65,7 +69,7 @@ function print(row: object): void {
   process.stdout.write(`${JSON.stringify(row)}\n`);
 }
 
-async function measureRates(clone: string): Promise<void> {
+async function measureRates(clone: string): Promise<Record<string, number>> {
   const nodes = new LocalNodes(clone, BASE_PORT, false, writeModule(clone, "defineStateMachine"));
   try {
     await nodes.client.application().apply("open", 1000);
@@ -77,6 +81,34 @@ async function measureRates(clone: string): Promise<void> {
       }
     }
     print({ clone, ...rates, ...(await observe(nodes)) });
+    return rates;
+  } finally {
+    await nodes.remove();
+  }
+}
+
+async function compareRates(other: string): Promise<void> {
+  const ours: Record<string, number>[] = [];
+  const theirs: typeof ours = [];
+  for (const rounds of [theirs, ours, ours, theirs, theirs, ours]) {
+    rounds.push(await measureRates(rounds === ours ? "." : other));
+  }
+  for (const name of Object.keys(ours[0] ?? {})) {
+    const [median = 0, otherMedian = 0] = [ours, theirs].map(
+      (rounds) => rounds.map((rates) => rates[name] ?? 0).toSorted((a, b) => a - b)[1],
+    );
+    print({ name, median, otherMedian, quotient: Number((median / otherMedian).toFixed(2)) });
+  }
+}
+
+async function measureQueue(clone: string, objects: number, trafficMs: number): Promise<void> {
+  const flags = writeModule(clone, "defineStateMachine", QUEUE_MACHINE);
+  const nodes = new LocalNodes(clone, BASE_PORT, false, flags);
+  try {
+    for (let left = objects; left > 0; left -= CHUNK) {
+      await nodes.client.application().apply("add", Math.min(left, CHUNK));
+    }
+    for await (const row of measureFailovers(nodes, trafficMs)) print(row);
   } finally {
     await nodes.remove();
   }
@@ -119,9 +151,16 @@ async function measureSize(objects: number): Promise<void> {
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  options: { objects: { type: "string" }, help: { type: "boolean" } },
+  options: {
+    objects: { type: "string" },
+    queue: { type: "string" },
+    seconds: { type: "string", default: "60" },
+    help: { type: "boolean" },
+  },
 });
 const [other] = positionals;
 if (values.objects !== undefined) await measureSize(Number(values.objects));
-else if (other === undefined) process.stdout.write(USAGE);
-else for (const clone of [other, ".", ".", other, other, "."]) await measureRates(clone);
+else if (values.queue !== undefined) {
+  await measureQueue(other ?? ".", Number(values.queue), 1000 * Number(values.seconds));
+} else if (other === undefined) process.stdout.write(USAGE);
+else await compareRates(other);

@@ -125,6 +125,12 @@ export const PROOFS: readonly Proof[] = [
     whole: { minutes: 2.5, command: ["exhaustion.ts"] },
   },
   {
+    name: "full-queue",
+    description:
+      "the example job queue fills up, loses its leader and is emptied, under a memory limit of 512 MiB",
+    whole: { minutes: 2, command: ["full-queue.ts"] },
+  },
+  {
     name: "large-state",
     description:
       "an application of 500 MB: snapshots cost no election, and a new member needs only one",
