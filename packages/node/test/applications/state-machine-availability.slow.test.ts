@@ -88,7 +88,7 @@ for (const way of ["closes", "goes on writing"]) {
       const left = client
         .application()
         .apply("slow", undefined, { timeoutMs })
-        .catch(() => (way === "closes" ? client.close() : client.put("k", "w")));
+        .catch<unknown>(() => (way === "closes" ? client.close() : client.put("k", "w")));
       await scene.runFor(100);
       const others = [cluster.list.apply("add", "a"), cluster.list.apply("add", "b")];
       assert.deepEqual(await scene.until(Promise.all(others)), [length + 2, length + 3]);

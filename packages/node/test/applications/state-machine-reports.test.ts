@@ -82,3 +82,14 @@ test("move to effects: a member whose handlers were edited too early reports its
   await logCalls(scene, cluster);
   assert.equal(cluster.node("n3").status()?.differsFrom, cluster.leader?.host);
 });
+
+test("state machine: a growing state is reported as nearly full before it is full", async (scene) => {
+  const cluster = new ListCluster(scene, { storeLimits });
+  await scene.start(cluster);
+  for (let sizeKib = 0; sizeKib < 37; sizeKib++) {
+    await cluster.apply("fill", 1024);
+    await scene.runFor(300);
+  }
+  await scene.runFor(15_000);
+  assert.equal(eventTexts(cluster, cluster.leader?.host ?? "", /nearly full/u).length, 1);
+});

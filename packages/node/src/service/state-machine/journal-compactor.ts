@@ -12,7 +12,7 @@ const PAUSE_AFTER_FAILURE_MS = 30_000;
 /**
  * Merges a journal's effects into its image once they are as large, so that memory stays in
  * proportion to the state. Only an image shows the state's size, so it also does so whenever the
- * effects may have crossed the quota.
+ * effects may have used half of the room, which lets the warnings come before the refusals.
  */
 export class JournalCompactor {
   readonly #node: ServiceDependencies;
@@ -74,6 +74,6 @@ export class JournalCompactor {
   }
 
   #thresholdBytes({ imageBytes }: StateJournal): number {
-    return Math.min(Math.max(EFFECTS_MIN_BYTES, imageBytes), Math.max(0, this.#roomBytes));
+    return Math.min(Math.max(EFFECTS_MIN_BYTES, imageBytes), Math.max(0, this.#roomBytes / 2));
   }
 }
