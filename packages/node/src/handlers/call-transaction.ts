@@ -1,10 +1,11 @@
-import { encodeTypedReply, flatten, type FlattenOptions } from "@quorate/wire";
+import { encodeTypedReply, type FlattenOptions } from "@quorate/wire";
 import { ArrayOverlay } from "./array-overlay.ts";
 import { encodeEffects, type Place } from "./effects.ts";
 import { CollectionOverlay, ObjectOverlay } from "./keyed-overlay.ts";
 import type { Overlay, OverlayOwner } from "./overlay.ts";
 import { isCollection, isLeaf, type Leaf } from "./patches.ts";
 import { copyLeaf, itemsOf, StoredObjects } from "./stored-objects.ts";
+import { weigh } from "./weigh.ts";
 
 /**
  * One call's access to the state. Its changes go to overlays, and the state changes only when their
@@ -60,15 +61,29 @@ export class CallTransaction implements OverlayOwner {
     return encodeEffects(patches, this.#overlays);
   }
 
-  /** How much more the call stores than it removes. This visits all that is stored or removed. */
-  growthBytes(): number {
+  /**
+   * How much more the call stores than it removes, or `minBytes` if that is more.
+   *
+   * Nothing shows whether a removed object is still elsewhere in the state, so it counts in full. To
+   * make up for that, so does storing an object of the state, unless `sharesObjects` is set.
+   */
+  growthBytes(minBytes: number, sharesObjects: boolean): number {
     const changed = [...this.#changed];
+    const shared = new Set<object>();
     const stored = changed.flatMap((overlay) => overlay.patches()).flatMap(itemsOf);
+    const storedBytes = weigh(stored, (object) => {
+      const base = this.#overlays.get(object)?.base;
+      if (base === undefined || !sharesObjects) return base ?? object;
+      shared.add(base);
+      return null;
+    });
     const dropped = changed.flatMap((overlay) => overlay.dropped());
-    return (
-      weigh(stored, { originals: { get: (one) => this.#overlays.get(one)?.base } }) -
-      weigh(dropped, {})
+    const droppedBytes = weigh(
+      dropped,
+      (object) => (shared.has(object) ? null : object),
+      storedBytes - minBytes,
     );
+    return Math.max(minBytes, storedBytes - droppedBytes);
   }
 
   close(): void {
@@ -112,13 +127,4 @@ function hasSameContents(a: Leaf, b: Leaf): boolean {
   return a instanceof Date
     ? Object.is(Number(a), Number(b))
     : Buffer.compare(a, b as Uint8Array) === 0;
-}
-
-/** Approximate bytes. All numbers weigh the same, so that counting up is no growth. */
-function weigh(values: unknown[], options: FlattenOptions): number {
-  return flatten(values, { ...options, isChecked: true }).reduce<number>((sum, cell) => {
-    const content: unknown = Array.isArray(cell) ? cell[1] : cell;
-    const hasLength = typeof content === "string" || content instanceof Uint8Array;
-    return sum + 8 + (hasLength ? content.length : 0);
-  }, 0);
 }

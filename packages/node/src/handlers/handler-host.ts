@@ -119,8 +119,9 @@ export class HandlerHost {
       );
     }
     if (!isFull) return effects;
-    const growthBytes = transaction.growthBytes();
-    if (growthBytes > 0 && this.#code.isAllowedWhenFull?.(readCallName(call)) !== true) {
+    const isAllowed = this.#code.isAllowedWhenFull?.(readCallName(call)) === true;
+    const growthBytes = transaction.growthBytes(-this.#usedReserveBytes, isAllowed);
+    if (growthBytes > 0 && !isAllowed) {
       throw new RangeError(
         `${STATE_IS_FULL}. If this command helps to empty the state, declare it with { allowWhenFull: true }`,
       );
@@ -130,7 +131,7 @@ export class HandlerHost {
         `${STATE_IS_FULL}. It needs ${growthBytes} bytes, and the reserve for allowWhenFull has ${reserveBytes - this.#usedReserveBytes} of ${reserveBytes} left`,
       );
     }
-    this.#usedReserveBytes = Math.max(0, this.#usedReserveBytes + growthBytes);
+    this.#usedReserveBytes += growthBytes;
     return effects;
   }
 }

@@ -72,9 +72,12 @@ export class PatchBuffer {
   #splice(patch: ArrayPatch): void {
     const [array, start, count, items] = patch;
     const chunks = this.#chunks.get(array);
+    if (chunks === undefined && count === items.length) {
+      for (const [offset, item] of items.entries()) array[start + offset] = item;
+      return;
+    }
     if (chunks === undefined) {
-      const movesItems =
-        array.length > Math.max(CHUNK_ITEMS, start + count) && count !== items.length;
+      const movesItems = array.length > Math.max(CHUNK_ITEMS, start + count);
       applyPatch(patch);
       if (!movesItems) return;
       const moveCount = (this.#moveCounts.get(array) ?? 0) + 1;
@@ -88,8 +91,9 @@ export class PatchBuffer {
       for (const item of chunks.splice(at + 1, 1).flat()) chunk.push(item);
     }
     spliceItems(chunk, offset, count, items);
-    if (chunk.length === 0 || chunk.length > 2 * CHUNK_ITEMS)
+    if (chunk.length === 0 || chunk.length > 2 * CHUNK_ITEMS) {
       spliceItems(chunks, at, 1, split(chunk));
+    }
   }
 }
 

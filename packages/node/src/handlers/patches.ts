@@ -34,8 +34,9 @@ function patchKeys(...[target, removed, stored]: KeyPatch): void {
 /** Like `Array.prototype.splice`, but for any number of items. */
 export function spliceItems<T>(array: T[], start: number, count: number, items: readonly T[]): T[] {
   // A splice that grows an array copies all of it, even at the end.
-  if (items.length <= SPREAD_MAX_ITEMS && start + count < array.length)
+  if (items.length <= SPREAD_MAX_ITEMS && start + count < array.length) {
     return array.splice(start, count, ...items);
+  }
   const tail = array.splice(start);
   for (const item of [...items, ...tail.splice(count)]) array.push(item);
   return tail;

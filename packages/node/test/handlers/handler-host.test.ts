@@ -9,6 +9,7 @@ import { HandlerHost } from "../../src/handlers/handler-host.ts";
 import type { CommandTerms } from "../../src/handlers/handler-runner.ts";
 import { decodeOutcome } from "../../src/handlers/outcome.ts";
 import { StateJournal } from "../../src/handlers/state-journal.ts";
+import { weigh } from "../../src/handlers/weigh.ts";
 import { type Change, CHANGES, createState } from "../applications/generated-changes.ts";
 
 const TERMS = { index: 1, timeMs: 1, outcomeMaxBytes: Infinity, isFull: false };
@@ -20,10 +21,14 @@ const decode = (reply: Uint8Array) => ({
 });
 
 /** A leader that runs any function as a handler, and commits its effects to `journal`. */
-function createLeader<State extends object>(initial: State, earlier?: StateJournal) {
+function createLeader<State extends object>(
+  initial: State,
+  earlier?: StateJournal,
+  allowWhenFull = false,
+) {
   let handler: (state: State) => unknown;
   const instance = defineStateMachine(initial)
-    .command("run", (state) => handler(state))
+    .command("run", (state) => handler(state), { allowWhenFull })
     .query("run", (state) => handler(state))();
   const host = new HandlerHost(stateMachineCodeOf(instance) ?? assert.fail());
   const journal = earlier ?? new StateJournal(instance.save());
@@ -197,4 +202,30 @@ test("handlers: effects beyond the limit fail, and a full state may change but n
   leader.apply((state) => (state.count += 1e6), full);
   leader.apply((state) => (state.list = state.list.filter(({ n }) => n > 1)), full);
   assert.deepEqual(leader.state(), { count: 1e6, text: "x", list: [{ n: 2 }] });
+});
+
+test("allowWhenFull: a second reference to a large object is small, and moving one frees nothing", () => {
+  const initial = { jobs: [{ text: "x".repeat(5000) }], taken: [] as unknown[] };
+  const leader = createLeader(initial, undefined, true);
+  const run = (handler: (state: typeof initial) => unknown) =>
+    leader.apply(handler, { isFull: true, reserveBytes: 100 }).status;
+  assert.equal(
+    run(({ jobs, taken }) => taken.push(jobs[0])),
+    "ok",
+  );
+  assert.equal(
+    run(({ jobs, taken }) => taken.push(jobs.shift(), "x".repeat(85))),
+    "failed",
+  );
+  assert.equal(
+    run(({ jobs, taken }) => taken.push(jobs.shift(), "x".repeat(84))),
+    "ok",
+  );
+});
+
+test("weighing a graph ends at the size that decides", () => {
+  assert.equal(
+    weigh([{}], () => ({ next: {} }), 100),
+    100,
+  );
 });

@@ -17,8 +17,9 @@ test("patch buffer: generated splices give the same items as on a plain array", 
       const [count, items] = [Math.min(most, model.length - start), range(addedCount, step * 1e5)];
       buffer.apply([array, start, count, items]);
       model.splice(start, count, ...items);
-      for (const at of [0, start, model.length - 1])
+      for (const at of [0, start, model.length - 1]) {
         assert.equal(buffer.valueAt(array, at), model[at]);
+      }
     }
     buffer.flush();
     assert.deepEqual(array, model);
@@ -74,4 +75,10 @@ test("patch buffer: the writes to a target do not grow with the number of patche
     return writes;
   };
   assert.equal(countWrites(200), countWrites(20));
+});
+
+test("patch buffer: replacing many items moves no others", () => {
+  const array = Object.defineProperty(range(5000), 4999, { configurable: false, writable: false });
+  new PatchBuffer().apply([array, 1, 2000, range(2000, 7)]);
+  assert.deepEqual([array[1], array[2000], array[2001]], [7, 2006, 2001]);
 });

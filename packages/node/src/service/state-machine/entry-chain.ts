@@ -106,8 +106,9 @@ export class EntryChain {
   end(refusal: Refusal = STALE_DRAFT): void {
     if (this.endedBy !== null) return;
     this.endedBy = refusal;
-    for (const { sender } of [...this.#skipped.splice(0), ...this.#unsent.splice(0)])
+    for (const { sender } of [...this.#skipped.splice(0), ...this.#unsent.splice(0)]) {
       sender?.refuse(refusal);
+    }
     this.#onChange();
   }
 

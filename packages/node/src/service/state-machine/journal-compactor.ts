@@ -6,16 +6,20 @@ import type { ServiceDependencies } from "../member-parts.ts";
 /** Fewer effects are not worth starting a thread, unless the quota is near. */
 const EFFECTS_MIN_BYTES = 4 * 1024 * 1024;
 const BACKLOG_MIN_BYTES = 256 * 1024;
+/** For each MiB of the image, which takes a few percent of that time to merge. */
+const UNMERGED_MAX_MS = 10_000;
 const PAUSE_MS = 250;
 const PAUSE_AFTER_FAILURE_MS = 30_000;
 
 /**
  * Merges a journal's effects into its image once they are as large, so that memory stays in
  * proportion to the state. Only an image shows the state's size, so it also does so whenever the
- * effects may have used half of the room, which lets the warnings come before the refusals.
+ * effects may have used half of the room, so that warnings come before refusals, and after a
+ * while, since a small effect can remove everything.
  */
 export class JournalCompactor {
   readonly #node: ServiceDependencies;
+  #upToDateAtMs: number;
   #isBusy = false;
   #hasFailed = false;
   #isStopped = false;
@@ -23,6 +27,7 @@ export class JournalCompactor {
 
   constructor(node: ServiceDependencies) {
     this.#node = node;
+    this.#upToDateAtMs = node.clock.nowMs();
   }
 
   /** Whether the state must not grow. */
@@ -44,7 +49,12 @@ export class JournalCompactor {
     const { store, clock, log } = this.#node;
     const journal = store.machine?.journal ?? null;
     if (journal === null || this.#isBusy || this.#isStopped) return;
-    if (journal.effectsBytes <= this.#thresholdBytes(journal)) return;
+    const nowMs = clock.nowMs();
+    if (journal.effectsBytes === 0) this.#upToDateAtMs = nowMs;
+    const isOld =
+      nowMs - this.#upToDateAtMs > UNMERGED_MAX_MS * Math.ceil(journal.imageBytes / 2 ** 20);
+    if (!isOld && journal.effectsBytes <= this.#thresholdBytes(journal)) return;
+    this.#upToDateAtMs = nowMs;
     this.#isBusy = true;
     const { end } = journal;
     store.machine?.runner?.compact(journal.state, (image) => {

@@ -95,8 +95,9 @@ export class StateCopy {
     if (result.kind === "ran") {
       for (const { name, stack } of result.failures) warn(name, stack);
       if (kind === "query") return;
-      for (const outcome of result.results)
+      for (const outcome of result.results) {
         this.#journal?.skip(kind, decodeOutcome(outcome).effects);
+      }
       return;
     }
     this.#journal?.forget(kind);
