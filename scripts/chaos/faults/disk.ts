@@ -8,7 +8,7 @@ import { withClaimedNodes, holdFault, POSTPONED, pickTarget } from "./fault.ts";
 /** Probability of targeting the leader, whose disk matters most. */
 const LEADER_CHANCE = 0.4;
 
-/** Delays every sync a little, or one sync for longer than an election timeout. */
+/** Delays every sync a little, or one sync for about as long as a stall, or longer. */
 export const SLOW_DISKS: readonly Fault[] = [
   {
     kind: "slow-disk",

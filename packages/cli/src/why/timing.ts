@@ -1,4 +1,5 @@
 import type { Measurement, NodeId, NodeStatus } from "@quorate/wire";
+import { DISK_STALL_ELECTION_TIMEOUTS } from "@quorate/wire";
 
 import { formatDuration } from "../shell/durations.ts";
 import { countElections, type Election } from "./elections.ts";
@@ -95,20 +96,22 @@ function checkBroadcastTime(nodes: readonly NodeTiming[], timeoutMs: number): Ti
 }
 
 function checkPauses(nodes: readonly NodeTiming[], timeoutMs: number): TimingCheck {
-  const [id, pauseMs] = findWorstNode(nodes, (node) =>
-    Math.max(node.loopDelayMaxMs ?? 0, node.syncMaxMs ?? 0),
-  );
+  const [loopNode, loopMs] = findWorstNode(nodes, (node) => node.loopDelayMaxMs);
+  const [diskNode, diskMs] = findWorstNode(nodes, (node) => node.syncMaxMs);
+  // A node whose disk pauses still sends heartbeats, so that pause may last longer.
+  const riskMs = Math.max(loopMs, diskMs / DISK_STALL_ELECTION_TIMEOUTS);
+  const isOfDisk = riskMs > loopMs;
   return {
     name: "pauses",
-    text: `the longest event loop or disk stall was ${formatDuration(pauseMs)}, at ${id}`,
+    text: `the longest event loop stall was ${formatDuration(loopMs)}, at ${loopNode}, and the longest sync ${formatDuration(diskMs)}, at ${diskNode}`,
     advice:
-      2 * pauseMs <= timeoutMs
+      2 * riskMs <= timeoutMs
         ? null
         : (injectedDelayAdvice(
-            nodes.filter(({ syncMaxMs }) => syncMaxMs === pauseMs),
+            nodes.filter(({ syncMaxMs }) => isOfDisk && syncMaxMs === diskMs),
             "disk",
           ) ??
-          `this risks an election: move other work off that machine, or ${raiseTimeoutAdvice(3 * pauseMs)}`),
+          `this risks an election: move other work off the machine of ${isOfDisk ? diskNode : loopNode}, or ${raiseTimeoutAdvice(3 * riskMs)}`),
   };
 }
 

@@ -154,7 +154,9 @@ test("'quorate doctor': gives advice for each failed timing check, such as slow 
     /quorate heal$/u,
   );
   assert.equal(checkTiming([well]).at(-1)?.isSkipped, true);
-  assert.match(advised({ loopDelayMaxMs: 200 }), /^pauses: .*$/u);
+  assert.match(advised({ loopDelayMaxMs: 200 }), /^pauses: .*--election-timeout-ms 600$/u);
+  assert.equal(advised({ syncMaxMs: 600 }), "");
+  assert.match(advised({ syncMaxMs: 800 }), /^pauses: .*--election-timeout-ms 600$/u);
   const twelve = (term: (at: number) => number) => ({
     elections: Array.from({ length: 12 }, (_, at) => ({ term: term(at), agoMs: 5000 })),
   });

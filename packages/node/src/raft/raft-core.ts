@@ -116,7 +116,7 @@ export interface RaftView {
   readonly origin: Origin | null;
   /** Last index of the newest snapshot; 0: there is none. */
   readonly snapshotIndex: LogIndex;
-  /** Whether a disk write has been pending for at least an election timeout. */
+  /** Whether a disk write has been pending for so long that it may never finish. */
   readonly isStalled: boolean;
   /**
    * Where the log ended before a corrupt part was cut off; null if the log is intact. This server

@@ -1,5 +1,6 @@
 import type {
   Configuration,
+  DISK_STALL_ELECTION_TIMEOUTS,
   EntryId,
   LogEntry,
   LogIndex,
@@ -21,6 +22,9 @@ import { allMembers, isVoter } from "./quorum.ts";
 import { isAsUpToDate, RaftLog } from "./raft-log.ts";
 import type { RaftConfig } from "./raft-config.ts";
 import type { Random } from "./random.ts";
+
+/** The core imports only types, so the compiler keeps this equal to its definition. */
+const STALL_TIMEOUTS: typeof DISK_STALL_ELECTION_TIMEOUTS = 4;
 
 /** A read that a leader has accepted (Raft dissertation §6.4). */
 export interface PendingRead {
@@ -92,11 +96,11 @@ export class RaftState {
   readonly persistence: Persistence;
   observer: Observer | null = null;
   /**
-   * The version of the Raft core's behavior, unrelated to store revisions. It is always 4 in a
+   * The version of the Raft core's behavior, unrelated to store revisions. It is always 5 in a
    * running node. Lower values are used to replay inputs that an older release recorded: 1 for
-   * release 0.3 or earlier, 2 for release 0.4, and 3 for release 0.5.
+   * release 0.3 or earlier, 2 for release 0.4, 3 for release 0.5, and 4 for release 0.6.
    */
-  readonly revision: 1 | 2 | 3 | 4 = 4;
+  readonly revision: 1 | 2 | 3 | 4 | 5 = 5;
 
   // Persistent state on all servers.
   currentTerm: Term;
@@ -200,9 +204,10 @@ export class RaftState {
     return this.configurations.current;
   }
 
-  /** Whether a disk write has been pending for at least an election timeout. */
+  /** Whether a disk write has been pending for so long that it may never finish. */
   get isStalled(): boolean {
-    return this.persistence.inFlightTicks >= this.config.electionTicks;
+    const timeouts = this.revision < 5 ? 1 : STALL_TIMEOUTS;
+    return this.persistence.inFlightTicks >= timeouts * this.config.electionTicks;
   }
 
   /**

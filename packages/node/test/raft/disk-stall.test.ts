@@ -9,6 +9,8 @@ import {
   TICKS,
 } from "../harness/hand-driven/server-under-test.ts";
 
+const STALL_TICKS = 4 * TICKS.electionTicks;
+
 /** Ticks while n2 and n3 keep acknowledging the whole log. */
 function tickWithAcks(server: ServerUnderTest, count: number): void {
   for (let ticks = 0; ticks < count; ticks += 1) {
@@ -19,25 +21,34 @@ function tickWithAcks(server: ServerUnderTest, count: number): void {
   }
 }
 
-test("Disk stall: when a disk write lasts as long as an election timeout, the server is marked as stalled (Diss. §10.2.1)", () => {
-  const server = new ServerUnderTest();
-  server.tick(3);
-  server.receive("n2", appendEntries({ term: 1, entries: [entry(1, 1)] }));
-  server.tick(TICKS.electionTicks - 1);
-  assert.equal(server.core.view().isStalled, false);
-  server.tick();
-  assert.equal(server.core.view().isStalled, true);
-  server.persist();
-  assert.equal(server.core.view().isStalled, false);
-});
+for (const [title, revision, ticks] of [
+  ["four election timeouts", null, STALL_TICKS],
+  ["one election timeout in a trace of 0.6", 4, TICKS.electionTicks],
+] as const) {
+  test(`Disk stall: when a disk write lasts ${title}, the server is marked as stalled (Diss. §10.2.1)`, () => {
+    const server = new ServerUnderTest();
+    if (revision !== null) {
+      const image = server.core.image();
+      server.core.load({ ...image, plain: Object.assign(image.plain, { revision }) });
+    }
+    server.tick(3);
+    server.receive("n2", appendEntries({ term: 1, entries: [entry(1, 1)] }));
+    server.tick(ticks - 1);
+    assert.equal(server.core.view().isStalled, false);
+    server.tick();
+    assert.equal(server.core.view().isStalled, true);
+    server.persist();
+    assert.equal(server.core.view().isStalled, false);
+  });
+}
 
-test("Disk stall: consecutive writes that each finish within the election timeout are not a stall", () => {
+test("Disk stall: consecutive writes that each finish just in time are not a stall", () => {
   const server = new ServerUnderTest();
   for (let index = 1; index < 6; index += 1) {
     const entries = [entry(index, 1)];
     const prev = { prevLogIndex: index - 1, prevLogTerm: index === 1 ? 0 : 1 };
     server.receive("n2", appendEntries({ term: 1, ...prev, entries }));
-    server.tick(TICKS.electionTicks - 1);
+    server.tick(STALL_TICKS - 1);
     assert.equal(server.core.view().isStalled, false);
     server.persist();
   }
@@ -47,7 +58,7 @@ test("Disk stall: consecutive writes that each finish within the election timeou
 test("Disk stall: a stalled leader rejects proposals and transfers leadership to an up-to-date voter (Diss. §10.2.1)", () => {
   const server = new ServerUnderTest().lead();
   server.step((core) => core.propose(command("x")));
-  tickWithAcks(server, TICKS.electionTicks - 1);
+  tickWithAcks(server, STALL_TICKS - 1);
   assert.equal(server.core.view().transferTarget, null);
   const sent: string[] = [];
   server.stored("n2");
@@ -61,7 +72,7 @@ test("Disk stall: a stalled leader rejects proposals and transfers leadership to
 test("a leader with a stalled disk steps down if it cannot transfer leadership (Diss. §10.2.1)", () => {
   const server = new ServerUnderTest().lead();
   server.step((core) => core.propose(command("x")));
-  tickWithAcks(server, 2 * TICKS.electionTicks + 1);
+  tickWithAcks(server, STALL_TICKS + TICKS.electionTicks + 1);
   assert.equal(server.core.view().role, "follower");
   server.tick(5 * TICKS.electionTicks);
   assert.equal(server.core.view().role, "follower");
@@ -70,7 +81,7 @@ test("a leader with a stalled disk steps down if it cannot transfer leadership (
 test("a leader whose disk recovers from a stall stays leader if its attempt to transfer leadership fails", () => {
   const server = new ServerUnderTest().lead();
   server.step((core) => core.propose(command("x")));
-  tickWithAcks(server, TICKS.electionTicks);
+  tickWithAcks(server, STALL_TICKS);
   assert.notEqual(server.core.view().transferTarget, null);
   server.persistAll();
   tickWithAcks(server, 2 * TICKS.electionTicks);
@@ -82,6 +93,10 @@ test("a leader whose disk recovers from a stall stays leader if its attempt to t
 test("Disk stall: a stalled server does not campaign, even on TimeoutNow (Diss. §10.2.1)", () => {
   const server = new ServerUnderTest();
   server.receive("n2", appendEntries({ term: 1, entries: [entry(1, 1)] }));
+  for (let ticks = 0; ticks < STALL_TICKS; ticks += 1) {
+    server.receive("n2", appendEntries({ term: 1 }));
+    server.tick();
+  }
   server.tick(5 * TICKS.electionTicks);
   assert.equal(server.core.view().role, "follower");
   server.receive("n2", appendEntries({ term: 1 }));
@@ -99,7 +114,7 @@ test("Disk stall: a pre-candidate whose disk stalls abandons its campaign (Diss.
   server.tick();
   // Starts a disk write one tick after the election timer started.
   server.receive("n2", { type: "RequestVoteReply", term: 1, voteGranted: false });
-  server.tick(TICKS.electionTicks - 1);
+  server.tick(STALL_TICKS - 1);
   assert.equal(server.core.view().role, "preCandidate");
   server.tick();
   assert.equal(server.core.view().isStalled, true);
@@ -115,7 +130,7 @@ test("Disk stall: the followers replace a stalled leader without losing entries"
   cluster.elect("n1");
   cluster.tick(TICKS.heartbeatTicks);
   const index = cluster.propose("n1", "while the disk hangs");
-  for (let ticks = 0; ticks < 2 * TICKS.electionTicks; ticks += 1) {
+  for (let ticks = 0; ticks < STALL_TICKS + TICKS.electionTicks; ticks += 1) {
     for (const id of cluster.ids) cluster.step(id, (core) => core.tick());
     for (let posted = cluster.inFlight[0]; posted !== undefined; posted = cluster.inFlight[0]) {
       cluster.deliver(posted);

@@ -214,8 +214,8 @@ const STATUS = t.map("status", {
   snapshotIndex: t.addedLater(t.integer, 0),
   snapshotBytes: t.addedLater(t.integer, 0),
   /**
-   * `stalled`: a write is taking longer than an election timeout. `full`: the disk has no room for a
-   * write, or for the next snapshot.
+   * `stalled`: a write is taking longer than four election timeouts. `full`: the disk has no room for
+   * a write, or for the next snapshot.
    */
   storageState: t.addedLater(STORAGE_STATE, "ok"),
   /**

@@ -228,7 +228,7 @@ export function nodeNote(
         ? "removed: safe to stop"
         : `removed: quorate remove-node ${node.id}`;
     case "disk stalled":
-      return "a write is taking longer than the election timeout";
+      return "a write is taking longer than four election timeouts";
     case "disk full":
       return `cannot write: ${statusOf(node)?.storageShortage ?? "its disk is full"}`;
     case "down":
