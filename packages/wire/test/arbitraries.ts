@@ -521,6 +521,7 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
     snapshotId: identifier,
     nextOffset: integer,
     installed: fc.boolean(),
+    windowBytes: integer,
   }),
   Get: message("Get", {
     requestId: integer,

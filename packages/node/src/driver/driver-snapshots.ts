@@ -1,11 +1,11 @@
-import type { InstallSnapshot, LogEntry, LogIndex, NodeId } from "@quorate/wire";
+import type { InstallSnapshot, LogEntry, LogIndex, NodeId, RaftMessage } from "@quorate/wire";
 import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
 import type { SnapshotName, SnapshotStore } from "../ports/snapshot-store.ts";
 import type { StateMachine } from "../ports/state-machine.ts";
 import type { Output, RaftCore, RaftView, SnapshotPoint } from "../raft/index.ts";
 import type { DriverObserver, SnapshotStatus, SnapshotWork } from "./driver-outcomes.ts";
-import { SnapshotChunkReceiver } from "./snapshot-chunk-receiver.ts";
+import { RECEIVE_WINDOW_BYTES, SnapshotChunkReceiver } from "./snapshot-chunk-receiver.ts";
 import { INSTALL_CHUNK_BYTES, STARTUP_CHUNK_BYTES, SnapshotRestorer } from "./snapshot-restorer.ts";
 import type { SnapshotDiskSpace } from "./snapshot-disk-space.ts";
 import { SnapshotSender } from "./snapshot-sender.ts";
@@ -179,6 +179,20 @@ export class DriverSnapshots {
     for (const chunk of output.snapshotChunks) this.#receiver.handleChunk(chunk);
     for (const peer of output.snapshotsToSend) this.#sender.startTransfer(peer, view);
     for (const ack of output.snapshotAcks) this.#sender.onChunkAcknowledged(ack);
+  }
+
+  /** Adds this node's receive window to a reply to a chunk. The core knows nothing of windows. */
+  withReceiveWindow(message: RaftMessage): RaftMessage {
+    if (message.type !== "InstallSnapshotReply") return message;
+    return { ...message, windowBytes: RECEIVE_WINDOW_BYTES };
+  }
+
+  /** Notes the window in a reply to a chunk, and removes it, so that it stays out of the trace. */
+  takeReceiveWindow(from: NodeId, message: RaftMessage): RaftMessage {
+    if (message.type !== "InstallSnapshotReply") return message;
+    const { windowBytes = 0, ...reply } = message;
+    this.#sender.setReceiveWindow(from, windowBytes);
+    return reply;
   }
 
   /** Call with the core's state after each step. */

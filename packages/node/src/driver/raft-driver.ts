@@ -520,7 +520,7 @@ export class RaftDriver<Result> {
     this.#catchUpSkippedTicks();
     this.#observer.onMessageReceived?.(from, message);
     try {
-      this.#core.receive(from, message);
+      this.#core.receive(from, this.#snapshots.takeReceiveWindow(from, message));
     } catch (error) {
       if (!(error instanceof ContradictionError) || this.#onLogConflict === undefined) throw error;
       this.#onLogConflict(error);
@@ -612,7 +612,7 @@ export class RaftDriver<Result> {
 
   #sendOne({ to, message }: { readonly to: NodeId; readonly message: RaftMessage }): void {
     this.#observer.onMessageSent?.(to, message);
-    this.#transport.send(to, message);
+    this.#transport.send(to, this.#snapshots.withReceiveWindow(message));
   }
 
   #persist(batch: PersistBatch): void {

@@ -6,8 +6,11 @@ import type { ByteProgress } from "./driver-outcomes.ts";
 import { SnapshotCheck } from "./snapshot-check.ts";
 import type { SnapshotDiskSpace } from "./snapshot-disk-space.ts";
 
-/** Limit on chunks queued for the disk. A leader has only a few in flight. */
-const QUEUE_MAX_BYTES = 1024 * 1024;
+/**
+ * Limit on chunks queued for the disk, which each reply announces to the leader. It is what the
+ * default send rate delivers in a round trip of 60 ms.
+ */
+export const RECEIVE_WINDOW_BYTES: number = 4 * 1024 * 1024;
 
 export interface SnapshotChunkReceiverOptions {
   readonly store: SnapshotStore;
@@ -84,7 +87,7 @@ export class SnapshotChunkReceiver {
     incoming.latestChunk = chunk;
     const isNext = message.offset === incoming.nextOffsetToQueue && message.data.length > 0;
     const waitingBytes = incoming.nextOffsetToQueue - incoming.storedBytes;
-    if (isNext && waitingBytes <= QUEUE_MAX_BYTES) {
+    if (isNext && waitingBytes <= RECEIVE_WINDOW_BYTES) {
       incoming.queue.push(message.data);
       incoming.nextOffsetToQueue += message.data.length;
     } else if (!incoming.isIoInFlight || incoming.storedBytes === incoming.totalBytes) {

@@ -44,9 +44,8 @@ interface SnapshotRecipient {
 const MAX_SILENT_RESEND_INTERVALS = 10;
 
 /**
- * Streams the latest snapshot to followers that need compacted entries (Raft §7). Chunks are small,
- * few are in flight, and the rate is limited, so that a returning follower does not slow down the
- * others.
+ * Streams the latest snapshot to followers that need compacted entries (Raft §7). Chunks are small
+ * and the rate is limited, so that a returning follower does not slow down the others.
  */
 export class SnapshotSender {
   readonly #options: SnapshotSenderOptions;
@@ -144,6 +143,11 @@ export class SnapshotSender {
     for (const peer of waiting) {
       if (needsSnapshot(view, peer)) this.startTransfer(peer, view);
     }
+  }
+
+  setReceiveWindow(peer: NodeId, windowBytes: number): void {
+    const transfer = this.#transfers.get(peer);
+    if (transfer !== undefined) transfer.receiveWindowBytes = windowBytes;
   }
 
   onChunkAcknowledged({ from, snapshotId, nextOffset }: SnapshotAck): void {

@@ -1,13 +1,14 @@
 import type { InstallSnapshot, LogIndex, NodeId, Term } from "@quorate/wire";
 import type { SnapshotReader } from "../ports/snapshot-store.ts";
+import { BULK_QUEUE_MAX_BYTES } from "../ports/transport.ts";
 import type { SnapshotPoint } from "../raft/index.ts";
 import type { ByteProgress } from "./driver-outcomes.ts";
 
 /** Default for the maximum bytes per message. */
 export const CHUNK_MAX_BYTES: number = 256 * 1024;
 
-/** Maximum chunks in flight to one follower. */
-const WINDOW_CHUNKS = 2;
+/** Every follower accepts this many unacknowledged chunks, even if it announces no window. */
+const WINDOW_MIN_CHUNKS = 2;
 
 export interface SnapshotTransferOptions {
   readonly to: NodeId;
@@ -29,9 +30,13 @@ export interface SnapshotTransferOptions {
  */
 export class SnapshotTransfer {
   readonly to: NodeId;
+  /** The `windowBytes` of the follower's latest reply, or 0. */
+  receiveWindowBytes = 0;
   readonly #options: SnapshotTransferOptions;
   #storedBytes = 0;
   #sentBytes = 0;
+  /** Acknowledged bytes, decaying exponentially with a time constant of `resendTicks`. */
+  #recentlyStoredBytes = 0;
   /** The last chunk, which may be empty, has been sent. */
   #isAllSent = false;
   #silentTicks = 0;
@@ -94,8 +99,7 @@ export class SnapshotTransfer {
 
   /** Whether {@link readChunk} may be called. */
   get canReadChunk(): boolean {
-    const isWindowOpen =
-      this.#sentBytes - this.#storedBytes < WINDOW_CHUNKS * this.#options.chunkMaxBytes;
+    const isWindowOpen = this.#sentBytes - this.#storedBytes < this.#windowBytes;
     const canReadMore = !this.#isClosed && !this.#isReading && !this.#isAllSent;
     return this.#isReachable && canReadMore && isWindowOpen;
   }
@@ -131,7 +135,10 @@ export class SnapshotTransfer {
     }
     if (nextOffset < this.#storedBytes || nextOffset > this.#sentBytes) {
       this.#resumeFrom(nextOffset);
-    } else this.#storedBytes = nextOffset;
+    } else {
+      this.#recentlyStoredBytes += nextOffset - this.#storedBytes;
+      this.#storedBytes = nextOffset;
+    }
   }
 
   /** Whether the follower replies to heartbeats. While it does not, nothing is sent. */
@@ -155,6 +162,7 @@ export class SnapshotTransfer {
    * replied yet, so the count is reset.
    */
   tick(isDelivering: boolean): void {
+    this.#recentlyStoredBytes *= 1 - 1 / this.#options.resendTicks;
     if (isDelivering) {
       this.#silentTicks = 0;
       return;
@@ -171,10 +179,24 @@ export class SnapshotTransfer {
     if (!this.#isReading) this.#options.reader.close();
   }
 
+  /**
+   * How many bytes may be unacknowledged: as many as the follower stored in the last `resendTicks`,
+   * if the queues at both ends can hold them. That is longer than a round trip, so the window grows
+   * until the link is full. A fixed window of that size would queue many seconds of data for a thin
+   * link or a slow disk, which a retransmission or a newer snapshot would have to wait behind.
+   */
+  get #windowBytes(): number {
+    return Math.max(
+      WINDOW_MIN_CHUNKS * this.#options.chunkMaxBytes,
+      Math.min(this.#recentlyStoredBytes, this.receiveWindowBytes, BULK_QUEUE_MAX_BYTES),
+    );
+  }
+
   #resumeFrom(offset: number): void {
     if (offset < this.#sentBytes) this.#retransmissions += 1;
     this.#storedBytes = offset;
     this.#sentBytes = offset;
+    this.#recentlyStoredBytes = 0;
     this.#isAllSent = false;
   }
 

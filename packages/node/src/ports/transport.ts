@@ -1,5 +1,8 @@
 import type { NodeId, RaftMessage } from "@quorate/wire";
 
+/** {@link Transport.sendBulk} may drop a message if more than this is queued for the peer. */
+export const BULK_QUEUE_MAX_BYTES: number = 4 * 1024 * 1024;
+
 /**
  * Notifications from a transport to its node. They are asynchronous, never called from within
  * `send`.

@@ -73,8 +73,8 @@ export interface PeerLinkOptions {
 const QUICK_REDIALS_MAX = 3;
 
 /**
- * The maximum number of messages that are held until the connection is up. A snapshot transfer has
- * this many messages in flight.
+ * The maximum number of messages that are held until the connection is up. A snapshot transfer
+ * starts and restarts with this many messages in flight.
  */
 const HELD_MESSAGES_MAX = 2;
 

@@ -1,4 +1,5 @@
 import type { Hello, NodeId, RaftMessage } from "@quorate/wire";
+import { BULK_QUEUE_MAX_BYTES } from "../ports/transport.ts";
 import type { PeerBoot } from "./peer-admission.ts";
 import { PeerLink } from "./peer-link.ts";
 import type { PeerLinkEvents, PeerLinkOptions } from "./peer-link.ts";
@@ -13,12 +14,6 @@ export interface PeerOptions extends Omit<
   readonly addresses: PeerAddresses;
   readonly helloTo: (peer: NodeId, bulk: boolean) => Hello;
 }
-
-/**
- * Queue limit of the bulk connection, which carries snapshots. Only a few chunks are ever in
- * flight.
- */
-const BULK_QUEUE_MAX_BYTES = 4 * 1024 * 1024;
 
 /** The snapshot connection emits no events: the message connection reports the peer's state. */
 const NO_EVENTS: PeerLinkEvents = {

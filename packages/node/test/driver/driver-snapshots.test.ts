@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { InstallSnapshot, NodeId } from "@quorate/wire";
+import { SeededRandom } from "@quorate/wire/random";
 import type { SnapshotClusterOptions } from "./snapshot-cluster.ts";
 import { SnapshotCluster } from "./snapshot-cluster.ts";
 
@@ -468,14 +469,17 @@ test("snapshots: a follower that crashes during a transfer resumes from its stor
 
 test("snapshots: a transfer completes despite lost chunks and lost replies", () => {
   const { cluster, straggler } = withStraggler();
-  let count = 0;
+  // Not every third message: a retry is two chunks and a reply, so it could always lose its first.
+  const random = new SeededRandom("lost chunks");
+  const lost = new Set<string>();
   cluster.loses = (_from, _to, { type }) => {
-    if (type !== "InstallSnapshot" && type !== "InstallSnapshotReply") return false;
-    count += 1;
-    return count % 3 === 0;
+    if (!type.startsWith("InstallSnapshot") || !random.chance(1 / 3)) return false;
+    lost.add(type);
+    return true;
   };
   cluster.start(straggler);
   cluster.runUntilEqual(straggler);
+  assert.equal(lost.size, 2);
 });
 
 test("snapshots: if the leader crashes during a transfer, the new leader sends its own snapshot", () => {

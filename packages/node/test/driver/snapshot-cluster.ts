@@ -148,11 +148,16 @@ export interface SnapshotClusterOptions {
   readonly stateMaxBytes?: number;
   /** Whether a snapshot that `id` has received passes verification. */
   readonly isSound?: (bytes: Uint8Array, id: NodeId) => boolean;
+  /** Replaces the built-in network, and with it `isolated`, `sent` and `loses`. */
+  readonly network?: {
+    readonly scheduler: SimScheduler;
+    transportOf(id: NodeId, process: SimProcess): Transport;
+  };
 }
 
 /** Drivers on simulated ports, whose processes can be killed and started again. */
 export class SnapshotCluster {
-  readonly scheduler: SimScheduler = new SimScheduler();
+  readonly scheduler: SimScheduler;
   readonly ids: readonly NodeId[];
   readonly disks = new Map<NodeId, TestDisk>();
   readonly lives = new Map<NodeId, NodeInstance>();
@@ -173,6 +178,7 @@ export class SnapshotCluster {
   readonly #options: SnapshotClusterOptions;
 
   constructor(ids: readonly NodeId[], options: SnapshotClusterOptions = {}) {
+    this.scheduler = options.network?.scheduler ?? new SimScheduler();
     this.ids = ids;
     this.#options = options;
     for (const id of ids) this.disks.set(id, new TestDisk(configurationOf({ voters: [...ids] })));
@@ -207,7 +213,7 @@ export class SnapshotCluster {
       config: { ...RAFT_DEFAULTS, trailingEntries: 2, ...raft, nodeId: id },
       tickIntervalMs: TICK_MS,
       storage: this.#storage(disk, (done) => after(this.logDelayUs, done)),
-      transport: this.#transport(id),
+      transport: this.#options.network?.transportOf(id, process) ?? this.#transport(id),
       clock: process,
       random: new SeededRandom(`${id} ${this.told.length}`),
       stateMachine: machine,

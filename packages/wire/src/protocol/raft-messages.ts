@@ -237,6 +237,11 @@ export const RAFT_CODECS = t.byType(
      * log.
      */
     installed: t.boolean,
+    /**
+     * How many bytes after `nextOffset` the follower can queue for its disk. Releases up to 0.6 do
+     * not send it. The Raft algorithm does not use this field.
+     */
+    windowBytes: t.optional(t.integer),
   }),
 );
 
