@@ -64,10 +64,11 @@ export class CallTransaction implements OverlayOwner {
   /**
    * How much more the call stores than it removes, or `minBytes` if that is more.
    *
-   * Nothing shows whether a removed object is still elsewhere in the state, so it counts in full. To
-   * make up for that, so does storing an object of the state, unless `sharesObjects` is set.
+   * Nothing shows whether a removed object is still elsewhere in the state, so it counts in full if
+   * `freesObjects` is set. To make up for that, so does storing an object of the state, unless
+   * `sharesObjects` is set.
    */
-  growthBytes(minBytes: number, sharesObjects: boolean): number {
+  growthBytes(minBytes: number, sharesObjects: boolean, freesObjects: boolean): number {
     const changed = [...this.#changed];
     const shared = new Set<object>();
     const stored = changed.flatMap((overlay) => overlay.patches()).flatMap(itemsOf);
@@ -80,7 +81,7 @@ export class CallTransaction implements OverlayOwner {
     const dropped = changed.flatMap((overlay) => overlay.dropped());
     const droppedBytes = weigh(
       dropped,
-      (object) => (shared.has(object) ? null : object),
+      (object) => (freesObjects && !shared.has(object) ? object : null),
       storedBytes - minBytes,
     );
     return Math.max(minBytes, storedBytes - droppedBytes);

@@ -109,7 +109,7 @@ export class HandlerHost {
     transaction: CallTransaction,
     call: Uint8Array,
     reply: Uint8Array,
-    { outcomeMaxBytes, isFull, reserveBytes = 0 }: CommandTerms,
+    { outcomeMaxBytes, isFull, reserveBytes = 0, isOvergrown = false }: CommandTerms,
   ): Uint8Array {
     const effects = transaction.encodeEffects();
     const sizeBytes = effects.length + reply.length;
@@ -120,7 +120,11 @@ export class HandlerHost {
     }
     if (!isFull) return effects;
     const isAllowed = this.#code.isAllowedWhenFull?.(readCallName(call)) === true;
-    const growthBytes = transaction.growthBytes(-this.#usedReserveBytes, isAllowed);
+    const growthBytes = transaction.growthBytes(
+      -this.#usedReserveBytes,
+      isAllowed || isOvergrown,
+      isAllowed || !isOvergrown,
+    );
     if (growthBytes > 0 && !isAllowed) {
       throw new RangeError(
         `${STATE_IS_FULL}. If this command helps to empty the state, declare it with { allowWhenFull: true }`,

@@ -28,6 +28,8 @@ export interface CommandTerms {
   readonly isFull: boolean;
   /** How much the commands with `allowWhenFull` may grow a full state. Default: 0. */
   readonly reserveBytes?: number;
+  /** Whether the state has grown although it was full, so that objects only seemed to be removed. */
+  readonly isOvergrown?: boolean;
 }
 
 export type BatchResult =

@@ -22,7 +22,7 @@ export function weigh(
     for (const value of contentsOf(object)) {
       if (sizeBytes >= maxBytes) return sizeBytes;
       sizeBytes += VALUE_BYTES;
-      if (typeof value === "string") sizeBytes += value.length;
+      if (typeof value === "string") sizeBytes += Buffer.byteLength(value);
       else if (typeof value === "bigint") sizeBytes += value.toString(16).length;
       else if (typeof value === "object" && value !== null) objects.add(open(value) ?? values);
     }

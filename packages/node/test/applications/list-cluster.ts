@@ -29,6 +29,11 @@ function defineList({ logsCalls = false, suffix = "" }: Module) {
     .command("claim", Number, ({ items }, sizeBytes) => items.push("x".repeat(sizeBytes)), {
       allowWhenFull: true,
     })
+    .command("hold", (state) => Reflect.set(state, "held", state.items), { allowWhenFull: true })
+    .command("swap", Number, (state, sizeBytes) => {
+      Reflect.deleteProperty(state, "held");
+      state.items.push("x".repeat(sizeBytes));
+    })
     .command("echo", String, (_state, text) => text)
     .command("slow", ({ items }) => items.push("slow"))
     .command("endless", ({ items }) => items.push("endless"))

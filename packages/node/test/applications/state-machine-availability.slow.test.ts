@@ -120,6 +120,40 @@ test("allowWhenFull: a state that is far beyond its limit has the whole reserve,
   await cluster.apply("claim", 1990);
 });
 
+test("a full state stops growing by objects that only seem to be removed, and can still be emptied", async (scene) => {
+  const cluster = await start(scene);
+  await cluster.apply("claim", 20_000);
+  await cluster.apply("claim", 20_000);
+  const grow = async (): Promise<void> => {
+    await scene.runFor(1000);
+    await cluster.apply("hold");
+    await cluster.apply("swap", 1500);
+  };
+  for (let round = 0; round < 3; round++) await grow();
+  await assert.rejects(grow(), /it would grow the state/u);
+  await cluster.apply("claim", 1000);
+  for (let round = 0; round < 2; round++) await cluster.apply("drop");
+  await grow();
+});
+
+test("a merge that has failed is repeated after 30 s, however small its effects", async (scene) => {
+  const cluster = new ListCluster(scene);
+  await scene.start(cluster);
+  for (let round = 0; round < 6; round++) await cluster.apply("fill", 900_000);
+  await scene.runFor(70_000);
+  const runner = cluster.leader?.servingNode?.assembly.store.machine?.runner ?? assert.fail();
+  let hasFailed = false;
+  runner.compact = (_state, done) => {
+    hasFailed = Reflect.deleteProperty(runner, "compact");
+    done(new Error("EMFILE"));
+  };
+  await cluster.apply("add", "a");
+  assert.ok(await scene.runUntil(() => hasFailed, 70_000));
+  await assert.rejects(cluster.apply("add", "b"), /it would grow the state/u);
+  await scene.runFor(31_000);
+  await cluster.apply("add", "b");
+});
+
 it("allowWhenFull: it follows a handler with or without a schema, and a misspelling is an error", () => {
   const machine = defineStateMachine({});
   machine.command("a", Boolean, { allowWhenFull: true }).command("b", String, Boolean, undefined);

@@ -229,3 +229,9 @@ test("weighing a graph ends at the size that decides", () => {
     100,
   );
 });
+
+test("handlers: a full state's text is weighed in bytes", () => {
+  const leader = createLeader({ text: "abc" });
+  assert.equal(leader.apply((state) => (state.text = "日本"), { isFull: true }).status, "failed");
+  assert.equal(leader.apply((state) => (state.text = "日"), { isFull: true }).status, "ok");
+});

@@ -16,8 +16,6 @@ import { JournalCompactor } from "./journal-compactor.ts";
 import { type Dependencies, MajorityCheck } from "./majority-check.ts";
 import { StateCopy } from "./state-copy.ts";
 
-/** The reserve for commands with `allowWhenFull`, as a share of the state's limit. */
-const RESERVE_SHARE = 1 / 16;
 const POLL_MS = 10;
 const SNAPSHOT_RETRY_MS = 1000;
 /** After a failed attempt to log the state, calls are logged for this long. */
@@ -241,7 +239,8 @@ export class CommandEvaluator {
       timeMs: Math.floor(wallMs()),
       outcomeMaxBytes: Math.min(LIMITS.commandEffectsBytes.value, quotaBytes),
       isFull: this.#compactor.isFull,
-      reserveBytes: Math.floor(quotaBytes * RESERVE_SHARE),
+      reserveBytes: this.#compactor.reserveBytes,
+      isOvergrown: this.#compactor.isOvergrown,
     };
     const calls = commands.map(({ call }) => call);
     this.#copy.run({ calls, commands: terms }, (result) => {

@@ -8,6 +8,8 @@ const EFFECTS_MIN_BYTES = 4 * 1024 * 1024;
 const BACKLOG_MIN_BYTES = 256 * 1024;
 /** For each MiB of the image, which takes a few percent of that time to merge. */
 const UNMERGED_MAX_MS = 10_000;
+/** The reserve for commands with `allowWhenFull`, as a share of the state's limit. */
+const RESERVE_SHARE = 1 / 16;
 const PAUSE_MS = 250;
 const PAUSE_AFTER_FAILURE_MS = 30_000;
 
@@ -20,6 +22,8 @@ const PAUSE_AFTER_FAILURE_MS = 30_000;
 export class JournalCompactor {
   readonly #node: ServiceDependencies;
   #upToDateAtMs: number;
+  /** The smallest image since the state was last found full. */
+  #smallestFullBytes = Infinity;
   #isBusy = false;
   #hasFailed = false;
   #isStopped = false;
@@ -33,6 +37,17 @@ export class JournalCompactor {
   /** Whether the state must not grow. */
   get isFull(): boolean {
     return this.#hasFailed || this.#roomBytes <= 0;
+  }
+
+  get reserveBytes(): number {
+    const { maxBytes } = this.#node.config.storeLimits;
+    return Math.floor((maxBytes / MACHINE_QUOTA_FACTOR) * RESERVE_SHARE);
+  }
+
+  /** Whether a full state has grown by more than the reserve can explain. */
+  get isOvergrown(): boolean {
+    const imageBytes = this.#node.store.machine?.journal?.imageBytes ?? 0;
+    return imageBytes > this.#smallestFullBytes + 2 * this.reserveBytes;
   }
 
   /** Whether commands must wait, because their effects outpace compaction. */
@@ -54,9 +69,8 @@ export class JournalCompactor {
     const isOld =
       nowMs - this.#upToDateAtMs > UNMERGED_MAX_MS * Math.ceil(journal.imageBytes / 2 ** 20);
     if (!isOld && journal.effectsBytes <= this.#thresholdBytes(journal)) return;
-    this.#upToDateAtMs = nowMs;
     this.#isBusy = true;
-    const { end } = journal;
+    const [{ end }, wasFull] = [journal, this.isFull];
     store.machine?.runner?.compact(journal.state, (image) => {
       if (this.#isStopped) return;
       this.#hasFailed = image instanceof Error;
@@ -64,7 +78,12 @@ export class JournalCompactor {
         const text =
           "the state machine's state cannot be compacted, and so must not grow: raise the node's memory limit";
         log.warn({ err: image, code: "application" }, text);
-      } else journal.replaceImage(image, end);
+      } else {
+        journal.replaceImage(image, end);
+        this.#upToDateAtMs = nowMs;
+        this.#smallestFullBytes =
+          wasFull && this.isFull ? Math.min(this.#smallestFullBytes, image.length) : Infinity;
+      }
       this.#pause = clock.after(this.#hasFailed ? PAUSE_AFTER_FAILURE_MS : PAUSE_MS, () => {
         this.#isBusy = false;
         this.check();
