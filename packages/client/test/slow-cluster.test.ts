@@ -113,6 +113,24 @@ test("a write to a slow cluster with two leaders goes to the later one", async (
   assert.equal((await client.put("k", "v", { timeoutMs: 1000 })).term, 4);
 });
 
+test("a read leaves the follower of a slow cluster's old leader for the later leader", async (t) => {
+  const group = await cluster(t, 5);
+  for (const node of group.nodes) node.hello = { isSlow: true };
+  for (const node of group.nodes.slice(0, 2)) {
+    const status = group.statusOf(node);
+    node.react = ({ type, requestId }) =>
+      type === "Status" ? { type: "StatusReply", requestId, status } : "silence";
+  }
+  Object.assign(group, { leader: group.node(2), term: 4 });
+  await using client = new QuorateClient(
+    { endpoints: [group.node(1).address] },
+    steppedPlatform(10),
+  );
+  await client.get("k", { timeoutMs: 9000 });
+  assert.equal(group.node(1).count("Get"), 1);
+  assert.equal(group.node(2).count("Get"), 1);
+});
+
 test("a read is not resent to a slow cluster's node that is silent for two seconds", async (t) => {
   const group = await cluster(t, 1);
   const node = group.node(0);

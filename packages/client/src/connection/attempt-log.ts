@@ -1,6 +1,6 @@
 import type { NodeId } from "@quorate/wire";
 import type { ConnectionError } from "@quorate/wire/net";
-import type { AnswerError, Attempt } from "../runtime/request-error.ts";
+import { type AnswerError, type Attempt, describeAttempt } from "../runtime/request-error.ts";
 
 /**
  * Records a request's failed attempts. It keeps only the newest failure for each endpoint, so it
@@ -35,4 +35,9 @@ export class AttemptLog {
     this.#attempts ??= new Map();
     this.#attempts.set(attempt.endpoint, attempt);
   }
+}
+
+export function describeAttempts(log: AttemptLog): string {
+  const attempts = log.list().map((attempt) => describeAttempt(attempt));
+  return attempts.length === 0 ? "no endpoint was tried" : attempts.join("; ");
 }

@@ -2,7 +2,8 @@ import type { ClientReply, ErrorReply, Outcome } from "@quorate/wire";
 import { afterTurns, ConnectionError, type StackTimer } from "@quorate/wire/net";
 import { REQUEST_ERRORS, pacedMs } from "@quorate/wire";
 import { addAbortListener, removeAbortListener } from "../runtime/abort-listeners.ts";
-import { AttemptLog } from "./attempt-log.ts";
+import { AttemptLog, describeAttempts } from "./attempt-log.ts";
+import { EarlyCopies } from "./early-copies.ts";
 import type { InFlightCalls, TimedCall } from "./in-flight-calls.ts";
 import { type CallRequest, LeaderStalledError } from "./call-request.ts";
 import type { ClientPlatform } from "../runtime/client-platform.ts";
@@ -14,7 +15,6 @@ import { type RequestLimits, limitsAfter } from "../arguments/options-argument.t
 import {
   AnswerError,
   type ClientErrorCode,
-  describeAttempt,
   historyChangedError,
   RequestError,
 } from "../runtime/request-error.ts";
@@ -138,6 +138,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   #onAbort: (() => void) | null = null;
   #attempt: CurrentAttempt | null = null;
   #cancelSearch: (() => void) | null = null;
+  #earlyCopies: EarlyCopies | null = null;
   #retryTimer: StackTimer | null = null;
   #retryCount = 0;
   /** Endpoints that rejected the request or were abandoned since the last retry. Null: none. */
@@ -194,6 +195,16 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     return this.#isWatched && this.#request.isOptional === true;
   }
 
+  /**
+   * Whether a silent node is given up for the leader, even if it is alive. In a slow cluster, it may
+   * follow a leader that is cut off, and that does not step down.
+   */
+  get #looksForLeader(): boolean {
+    const mayFollowOldLeader =
+      this.#context.nodes.isSlowMode === true && this.#request.nodeRequirement === "withLeader";
+    return this.#effect !== "read" || this.#endsIfLeaderStalls || mayFollowOldLeader;
+  }
+
   get wakeAtMs(): number {
     return Math.min(this.#deadlineMs, this.#attempt?.silenceCheckAtMs ?? Infinity);
   }
@@ -248,11 +259,18 @@ export class Call<Result> implements TimedCall, AttemptOwner {
       this.#send(endpoint, nowMs);
       return;
     }
-    const { search } = this.#context;
+    const { search, nodes } = this.#context;
+    const need = this.#request.nodeRequirement;
     this.#cancelSearch = search.wait({
-      need: this.#request.nodeRequirement,
+      need,
       endpointToAvoid: this.#lastFailedEndpoint,
+      onCandidates: (links) => {
+        if (this.#effect !== "read") return;
+        this.#earlyCopies ??= new EarlyCopies(links, (requestId) => this.#request.build(requestId));
+      },
       onFound: (foundEndpoint) => {
+        // The follower got its copy before it was asked to forward, and will refuse it.
+        if (need === "leader" && nodes.isForwarding) this.#earlyCopies?.abandon();
         this.#attemptLog.merge(search.completedAttempts());
         this.#cancelSearch = null;
         this.#send(foundEndpoint);
@@ -287,7 +305,9 @@ export class Call<Result> implements TimedCall, AttemptOwner {
       attempt.silenceCheckAtMs = waitStartMs + Math.min(this.#suspectAfterMs, limitMs);
       inFlight.scheduleWake(attempt.silenceCheckAtMs, nowMs);
     }
-    attempt.request = link.request((requestId) => this.#request.build(requestId), attempt);
+    attempt.request =
+      this.#earlyCopies?.adopt(link, attempt) ??
+      link.request((requestId) => this.#request.build(requestId), attempt);
   }
 
   #attemptLimitMs(): number | null {
@@ -426,10 +446,9 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     }
     const isSuspect = silentMs >= this.#suspectAfterMs;
     if (isSuspect) {
-      attempt.stopProbing ??=
-        this.#effect === "read" && !this.#endsIfLeaderStalls
-          ? this.#probeLiveness(attempt)
-          : this.#searchForLeader(attempt);
+      attempt.stopProbing ??= this.#looksForLeader
+        ? this.#searchForLeader(attempt)
+        : this.#probeLiveness(attempt);
     }
     const nextSilenceThresholdMs = isSuspect ? limitMs : Math.min(this.#suspectAfterMs, limitMs);
     attempt.silenceCheckAtMs = nowMs + nextSilenceThresholdMs - silentMs;
@@ -628,12 +647,8 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     if (this.#onAbort !== null) removeAbortListener(this.#limits.signal, this.#onAbort);
     this.#retryTimer?.cancel();
     this.#cancelSearch?.();
+    this.#earlyCopies?.abandon();
     this.#attempt?.request?.abandon();
     this.#endAttempt();
   }
-}
-
-function describeAttempts(log: AttemptLog): string {
-  const attempts = log.list().map((attempt) => describeAttempt(attempt));
-  return attempts.length === 0 ? "no endpoint was tried" : attempts.join("; ");
 }

@@ -68,6 +68,16 @@ export class EndpointCheck {
     return !this.#hasPassed && this.#configuredLinks.length > 1;
   }
 
+  /**
+   * The links to the configured endpoints, if the check has yet to pass but their hellos already
+   * show that it will. Otherwise null.
+   */
+  get agreeingLinks(): readonly NodeLink[] | null {
+    const links = this.#configuredLinks;
+    const agree = links.every(({ isConnected, mismatch }) => isConnected && mismatch === null);
+    return agree && !this.#hasPassed ? links : null;
+  }
+
   /** The links to configured endpoints that have not reported a status on their current connection. */
   get linksWithoutStatus(): NodeLink[] {
     return this.#configuredLinks.filter((link) => !this.#statuses.has(link));

@@ -102,6 +102,11 @@ export class KnownNodes {
     return this.sameClusterCheck.isPending ? null : this.#leaderEndpoint;
   }
 
+  /** Whether {@link leaderEndpoint} is a follower that forwards. */
+  get isForwarding(): boolean {
+    return this.#forwardedLeaderId !== null;
+  }
+
   /** Scales a wait that depends on the speed of Raft, once the cluster is known to be slow. */
   paced(usualMs: number): number {
     return pacedMs(usualMs, this.isSlowMode);

@@ -56,6 +56,8 @@ export interface LinkRequestHandlers {
    * process.
    */
   onFailure(error: ConnectionError, sent: boolean): void;
+  /** Called if the request had to wait for the connection, once that is made. */
+  onConnected?(): void;
 }
 
 export interface LinkOptions {
@@ -333,6 +335,7 @@ export class NodeLink {
     for (const request of waiting) {
       if (this.#requests.get(request.requestId) === request) this.#transmit(connection, request);
     }
+    for (const { handlers } of waiting) handlers.onConnected?.();
   }
 
   #onConnectFailed(error: unknown): void {

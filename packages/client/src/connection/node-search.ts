@@ -4,7 +4,7 @@ import { ConnectionError, type StackTimer } from "@quorate/wire/net";
 import { AttemptLog } from "./attempt-log.ts";
 import type { ClientPlatform } from "../runtime/client-platform.ts";
 import type { KnownNodes } from "./known-nodes.ts";
-import type { LinkRequest } from "./node-link.ts";
+import type { LinkRequest, NodeLink } from "./node-link.ts";
 import { AnswerError, type Attempt, type RequestError } from "../runtime/request-error.ts";
 import { deniedError, denialCode } from "../security/denial.ts";
 
@@ -53,6 +53,12 @@ const FORWARD_AFTER_MS = 300;
 const CONNECT_GRACE_MS = 100;
 
 /**
+ * A node whose handshakes took this long is far enough for a round trip to matter. Nearer clients
+ * send no early copies, because a follower counts the copy that it refuses as a failed request.
+ */
+const DISTANT_DIAL_MS = 100;
+
+/**
  * After searching for this long, which is longer than an election, reconnect so that a load
  * balancer can pick another node.
  */
@@ -78,6 +84,11 @@ export interface Waiter {
    */
   readonly endpointToAvoid: string | null;
   onFound(endpoint: string): void;
+  /**
+   * Called when a new, distant client has accepted the hellos of all its endpoints, a round trip
+   * before their statuses arrive. Only if at most one of `links` will serve the request.
+   */
+  onCandidates?(links: readonly NodeLink[]): void;
   /**
    * Called instead of `onFound` if the nodes deny this client access, or the client rejects the
    * nodes (for example, their certificates).
@@ -202,7 +213,18 @@ export class NodeSearch {
           this.#schedulePoll(endpoint, probe, pauseMs, { leadWaitMs: LONG_POLL_MS });
         },
         onFailure: (error) => this.#onPollFailure(endpoint, probe, error),
+        onConnected: () => this.#offerCandidates(),
       });
+  }
+
+  #offerCandidates(): void {
+    const links = this.#nodes.sameClusterCheck.agreeingLinks;
+    // A slow cluster's leader stays when it is cut off, so it may have two.
+    if (links === null || this.#nodes.isSlowMode === true) return;
+    if (links.every(({ timing }) => timing.roundTripMs < DISTANT_DIAL_MS)) return;
+    for (const waiter of this.#waiters) {
+      if (waiter.need === "leader" || links.length === 1) waiter.onCandidates?.(links);
+    }
   }
 
   #onPollFailure(endpoint: string, probe: PollState, error: ConnectionError | AnswerError): void {
@@ -316,7 +338,11 @@ export class NodeSearch {
 
   /** Hands the node to the waiting requests that it can serve. */
   #serveWaiters(endpoint: string, status: NodeStatus): void {
-    if (this.#shouldForward(status)) this.#nodes.forwardThrough(endpoint, status.leaderId);
+    if (this.#shouldForward(status)) {
+      this.#nodes.forwardThrough(endpoint, status.leaderId);
+      // The search may end before it has dialed the leader, which later requests should go to.
+      this.#nodes.disconnectedLeaderLink(status)?.startConnecting();
+    }
     const isLeader = this.#nodes.leaderEndpoint === endpoint;
     if (!isLeader) {
       this.#logFailure(endpoint, notLeaderError(status, !this.#nodes.mayWriteTo(endpoint)));
