@@ -1,6 +1,7 @@
 /** Proves that no client can exhaust or stall a full node under a real memory limit. */
 import "@quorate/testkit/private-environment";
 import "./terminal/closed-output.ts";
+import { availableParallelism } from "node:os";
 import { Terminal } from "./deploy/terminal.ts";
 import { proveExhaustion } from "./exhaustion/exhaustion-proof.ts";
 import { LimitedCluster } from "./exhaustion/limited-cluster.ts";
@@ -14,12 +15,18 @@ const HELP = `Usage: node --conditions=@quorate/source scripts/exhaustion.ts [op
   --seconds <n>              how long the load lasts; default: 90
   --seed <text>              of the generated requests; default: 1
   --only <workload,…>        run only these workloads of the greedy clients, such as etcd-lists
-  --election-timeout-ms <n>  for a busy machine; default: the daemon's
+  --election-timeout-ms <n>  default: the daemon's, or 1500 with fewer than four cores
   --base-port <n>            first of 23 ports; default: 7800
   --help                     show this help
 
 Three secure nodes run under a limit of 512 MiB each. It is skipped unless it may create child cgroups.
 `;
+
+/**
+ * Three flooded nodes and their clients need a core each. With fewer, a leader can wait for one for
+ * longer than the default election timeout, which says nothing about what a client can cost it.
+ */
+const SHARED_CORES_ELECTION_MS = availableParallelism() < 4 ? "1500" : undefined;
 
 async function main(): Promise<number> {
   const { values } = readOptions("scripts/exhaustion.ts", {
@@ -32,7 +39,7 @@ async function main(): Promise<number> {
       help: { type: "boolean", default: false },
     },
   });
-  const { seed, only, "election-timeout-ms": electionMs } = values;
+  const { seed, only, "election-timeout-ms": electionMs = SHARED_CORES_ELECTION_MS } = values;
   const [durationMs, basePort] = [1000 * Number(values.seconds), Number(values["base-port"])];
   if (values.help || !(durationMs > 0 && basePort > 0)) {
     process.stdout.write(HELP);
