@@ -6,9 +6,17 @@ self=$0
 here=${self%/*}
 [ "$here" = "$self" ] && here=.
 node_flags=
+# Node.js stops ignoring SIGHUP, so note whether nohup asked for that: such a signal cannot be trapped.
+export QUORATE_NOHUP=1
+trap 'unset QUORATE_NOHUP' HUP
+kill -s HUP $$
+trap - HUP
 . "$here/choose-node.sh"
 */
 // The shell reads the lines above, and starts this file again with a Node.js that is new enough.
 import { start } from "./start.js";
 
+if (process.env.QUORATE_NOHUP === "1") process.on("SIGHUP", () => undefined);
+// Without a listener, SIGUSR1 opens Node's debugger to every user of this machine.
+process.on("SIGUSR1", () => undefined);
 await start("quorate");

@@ -28,6 +28,7 @@ jobs:
           - exhaustion
           - full-queue
           - large-state
+          - jobs
           - long
           - manual
           - package

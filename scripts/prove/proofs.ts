@@ -137,6 +137,11 @@ export const PROOFS: readonly Proof[] = [
     whole: { minutes: 3, command: ["test.ts", "--long", "large-application"] },
   },
   {
+    name: "jobs",
+    description: "quorate lock harms no job that flock leaves alone, under each common signal",
+    whole: { minutes: 5, command: ["test.ts", "--long", "jobs-like-flock"] },
+  },
+  {
     name: "long",
     description:
       "the tests that have a long form: power cuts, large states, the course's labs, the stories",

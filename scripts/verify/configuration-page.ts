@@ -28,6 +28,7 @@ const VARIABLES: Readonly<Record<string, string>> = {
   QUORATE_HOLD_UPGRADES:
     "the setting `hold-upgrades`, under a name that [earlier releases ignore](../guides/upgrading.md#the-hold)",
   QUORATE_NODEJS: "the [Node.js](../guides/installing.md#which-nodejs) that both programs run on",
+  QUORATE_NOHUP: "set by `quorate` itself under `nohup`, so that its processes ignore SIGHUP",
   QUORATE_OUTPUT: "the same as `--output`",
   QUORATE_PASSWORD: "the password for `--user`, instead of a prompt",
   QUORATE_TIMEOUT: "the same as `--timeout`",

@@ -10,8 +10,9 @@ process.stdout.on("error", (error: Error) => {
   if (isOutputFailure(error)) endOnOutputError(error);
   if (onClosedPipe === "exit") process.exit();
 });
-process.stderr.on("error", (error: Error) => {
-  if (!isClosedPipe(error)) endOnOutputError(error);
+process.stderr.on("error", (error: NodeJS.ErrnoException) => {
+  // A terminal that was closed gives EIO. A job may have survived that, and would end with us.
+  if (!isClosedPipe(error) && error.code !== "EIO") endOnOutputError(error);
 });
 
 function isClosedPipe({ code }: NodeJS.ErrnoException): boolean {

@@ -2,15 +2,19 @@ import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync, writeSync } from "node:fs";
 
+import { visibleText } from "@quorate/wire/text";
+
+import { formatDuration } from "../shell/durations.ts";
 import { CommandError } from "../shell/errors.ts";
 import type { Environment } from "../shell/environment.ts";
 
 const TERMINAL_SIGNALS: ReadonlySet<string> = new Set(["SIGINT", "SIGQUIT"]);
 
-/** Interval between checks for whether the processes have exited. */
+/** Interval between checks for whether the processes have exited. It grows, as a wait can take hours. */
 const POLL_INTERVAL_MS = 50;
+const POLL_INTERVAL_MAX_MS = 500;
 /**
  * SIGKILL is repeated to catch newly forked processes, but not forever, because another user's
  * processes cannot be killed.
@@ -68,40 +72,47 @@ export class ChildCommand {
     }
   }
 
-  /** Signals the command and each of its descendants exactly once. */
-  signal(name: NodeJS.Signals): void {
+  /**
+   * Signals the command and each of its descendants exactly once. With `hasGroupGotIt`, it leaves out
+   * those in this process's group.
+   */
+  signal(name: NodeJS.Signals, hasGroupGotIt = false): void {
     const { pid } = this.#child;
     if (pid === undefined) return;
     // List descendants first: once a parent exits, its children can no longer be traced to it.
-    const tree = this.#tree?.listRunning(this.#hasEnded()) ?? [];
+    const tree = this.#listRunning();
+    const skippedGroupId = hasGroupGotIt ? findOwnProcess()?.groupId : undefined;
     if (this.#isDetached) sendSignal(-pid, name);
-    else if (!this.#hasEnded()) sendSignal(pid, name);
+    else if (!this.#hasEnded() && !hasGroupGotIt) sendSignal(pid, name);
     for (const member of tree) {
-      const wasSignalled = (this.#isDetached ? member.groupId : member.pid) === pid;
-      if (!wasSignalled) sendSignal(member.pid, name);
+      const wasSignalled = this.#isDetached
+        ? member.groupId === pid
+        : member.pid === pid && !hasGroupGotIt;
+      if (!wasSignalled && member.groupId !== skippedGroupId) sendSignal(member.pid, name);
     }
   }
 
   /** Passes on a signal that this process received, unless the terminal sent it to both. */
-  forward(name: NodeJS.Signals): void {
+  forward(name: NodeJS.Signals, hasGroupGotIt: boolean): void {
     const isFromTerminal =
-      TERMINAL_SIGNALS.has(name) &&
-      !this.#isDetached &&
-      listProcesses().some(({ pid, isInForeground }) => pid === process.pid && isInForeground);
-    if (!isFromTerminal) this.signal(name);
+      TERMINAL_SIGNALS.has(name) && !this.#isDetached && findOwnProcess()?.isInForeground === true;
+    if (!isFromTerminal) this.signal(name, hasGroupGotIt);
   }
 
   /** Waits until the command and its descendants have exited, or for at most `timeoutMs`. */
   async waitForAll(timeoutMs: number, signal?: AbortSignal): Promise<void> {
     const endMs = performance.now() + timeoutMs;
-    while (this.isAnyRunning() && performance.now() < endMs) {
-      if (signal?.aborted === true) return;
-      await sleep(POLL_INTERVAL_MS);
+    for (let pauseMs = POLL_INTERVAL_MS; this.isAnyRunning(); pauseMs *= 1.1) {
+      const leftMs = endMs - performance.now();
+      if (leftMs <= 0 || signal?.aborted === true) return;
+      const waitMs = Math.min(pauseMs, POLL_INTERVAL_MAX_MS, leftMs);
+      await sleep(waitMs, null, { signal }).catch(() => null);
     }
   }
 
   /** Sends SIGTERM to the command and its descendants, then SIGKILL to any left after `graceMs`. */
   async terminate(graceMs: number): Promise<void> {
+    this.report("sending SIGTERM to");
     this.signal("SIGTERM");
     await this.killAfter(graceMs);
   }
@@ -109,11 +120,20 @@ export class ChildCommand {
   /** Sends SIGKILL to whatever is left of the command and its descendants after `graceMs`. */
   async killAfter(graceMs: number): Promise<void> {
     await this.waitForAll(graceMs);
+    this.report(`the grace period of ${formatDuration(graceMs)} is over: sending SIGKILL to`);
     for (let round = 0; round < KILL_ROUNDS && this.isAnyRunning(); round++) {
       this.signal("SIGKILL");
       await sleep(POLL_INTERVAL_MS);
     }
     await this.ended;
+  }
+
+  /** Prints `text` and the processes that still run, if there are any. */
+  report(text: string): void {
+    const names = this.#listRunning().map(({ pid, name }) => `${pid} (${visibleText(name)})`);
+    if (names.length === 0) return;
+    // An error of the stream would end this process, and the job with it. The terminal may be gone.
+    tryOrDefault(() => writeSync(2, `quorate: ${text} ${names.join(", ")}\n`), 0);
   }
 
   /** Whether a signal ended the command. The exit code cannot tell: a program may choose any. */
@@ -125,10 +145,17 @@ export class ChildCommand {
     return this.#child.exitCode !== null || this.#child.signalCode !== null;
   }
 
-  isAnyRunning(): boolean {
-    const hasEnded = this.#hasEnded();
-    return (this.#tree?.listRunning(hasEnded).length ?? 0) > 0 || !hasEnded;
+  #listRunning(): RunningProcess[] {
+    return this.#tree?.listRunning(this.#hasEnded()) ?? [];
   }
+
+  isAnyRunning(): boolean {
+    return this.#listRunning().length > 0 || !this.#hasEnded();
+  }
+}
+
+function findOwnProcess(): RunningProcess | undefined {
+  return listProcesses().find(({ pid }) => pid === process.pid);
 }
 
 function sendSignal(pid: number, name: NodeJS.Signals): void {
@@ -156,6 +183,7 @@ function toStartError(file: string, error: unknown): unknown {
 
 interface RunningProcess {
   readonly pid: number;
+  readonly name: string;
   readonly parentPid: number;
   readonly groupId: number;
   /** Null where there is no /proc. */
@@ -239,6 +267,7 @@ function listProcessesFromProc(): RunningProcess[] {
     // the fields from the last ")".
     const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
     return parseIfRunning(pid, fields, {
+      name: text.slice(text.indexOf("(") + 1, text.lastIndexOf(")")),
       startTime: fields[19] ?? "",
       sessionId: Number(fields[3]),
       isInForeground: fields[5] === fields[2],
@@ -247,14 +276,16 @@ function listProcessesFromProc(): RunningProcess[] {
 }
 
 function listProcessesWithPs(): RunningProcess[] {
-  const args = ["-A", "-o", "pid=,stat=,ppid=,pgid=,lstart="];
-  // Start times identify processes, so they must not change with the time zone.
-  const env = { ...process.env, TZ: "UTC0" };
+  const args = ["-A", "-o", "pid=,stat=,ppid=,pgid=,lstart=,comm="];
+  // Start times identify processes, so they must not change with the time zone. In the C
+  // locale they have five words.
+  const env = { ...process.env, TZ: "UTC0", LC_ALL: "C" };
   const text = tryOrDefault(() => execFileSync("ps", args, { encoding: "utf8", env }), "");
   return text.split("\n").flatMap((line) => {
     const [pid, ...fields] = line.trim().split(/\s+/u);
     return parseIfRunning(Number(pid), fields, {
-      startTime: fields.slice(3).join(" "),
+      name: fields.slice(8).join(" "),
+      startTime: fields.slice(3, 8).join(" "),
       sessionId: null,
       isInForeground: fields[0]?.includes("+") === true,
     });
@@ -264,7 +295,7 @@ function listProcessesWithPs(): RunningProcess[] {
 function parseIfRunning(
   pid: number,
   [state = "", parent, group]: readonly string[],
-  details: Pick<RunningProcess, "startTime" | "sessionId" | "isInForeground">,
+  details: Pick<RunningProcess, "name" | "startTime" | "sessionId" | "isInForeground">,
 ): RunningProcess[] {
   if (details.startTime === "" || /^[XZ]/u.test(state)) return [];
   return [{ pid, parentPid: Number(parent), groupId: Number(group), ...details }];

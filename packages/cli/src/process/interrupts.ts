@@ -6,6 +6,11 @@ const REASONS = { SIGINT: "interrupted", SIGTERM: "terminated" } as const;
 
 let interceptions = 0;
 
+/** Whether the command was started with SIGHUP ignored. Node.js forgets that, so the launcher notes it. */
+export function isUnderNohup(): boolean {
+  return process.env["QUORATE_NOHUP"] === "1";
+}
+
 /** Until the result is disposed, these signals go to `listener` and do not interrupt the command. */
 export function interceptSignals(
   signals: readonly NodeJS.Signals[],

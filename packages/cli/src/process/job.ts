@@ -3,13 +3,11 @@ import { addAbortListener } from "node:events";
 import { setImmediate as nextTurn } from "node:timers/promises";
 
 import { ChildCommand, type ChildOptions, exitCode } from "./child-command.ts";
-import { interceptSignals } from "./interrupts.ts";
+import { isUnderNohup } from "./interrupts.ts";
+import { SignalRelay } from "./signal-relay.ts";
 
-/** The signals that ask a process to end. */
-const END_SIGNALS: readonly NodeJS.Signals[] = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"];
-
-/** Unhandled, these common signals would kill this process and leave the job running. */
-export const FORWARDED_SIGNALS: readonly NodeJS.Signals[] = [...END_SIGNALS, "SIGUSR2", "SIGALRM"];
+/** Processes that end sooner than this are not worth a message. */
+const SILENT_WAIT_MS = 1000;
 
 export const GRACE_DEFAULT_MS = 5_000;
 
@@ -21,6 +19,8 @@ interface JobOptions extends Omit<ChildOptions, "identifyingVariable"> {
    * survives Ctrl-C, so the period then starts only when the program exits.
    */
   readonly stopSignals: readonly NodeJS.Signals[];
+  /** Whether to wait for what an interrupted program leaves behind, instead of stopping it. */
+  readonly isPatient?: boolean;
   /** Stops the job, beginning with SIGTERM. */
   readonly signal?: AbortSignal;
   /** Called if the program exits of its own accord, and leaves processes in the background. */
@@ -46,39 +46,49 @@ export async function runJob(
   options: JobOptions,
 ): Promise<JobResult> {
   const { graceMs, stopSignals, signal = new AbortController().signal } = options;
-  const received = new Set<NodeJS.Signals>();
-  const started = Promise.withResolvers<ChildCommand>();
   const mustStop = Promise.withResolvers<null>();
   using cleanup = new DisposableStack();
   cleanup.use(addAbortListener(signal, () => mustStop.resolve(null)));
-  // Listen first, because the program is already running before `start` resolves.
-  cleanup.use(
-    interceptSignals(FORWARDED_SIGNALS, (name) => {
-      received.add(name);
-      void started.promise.then((command) => command.forward(name));
+  // Node.js cannot start a program that ignores SIGHUP, so keep it out of the hang-up's reach.
+  const isDetached = options.isDetached || isUnderNohup();
+  const relay = cleanup.use(
+    new SignalRelay(isDetached, (name) => {
       if (stopSignals.includes(name)) mustStop.resolve(null);
     }),
   );
+  const { received } = relay;
   // The name is unique, so that a job within this one does not overwrite the variable.
   const marker = `QUORATE_JOB_${randomUUID().replaceAll("-", "")}`;
-  const child = await ChildCommand.start(commandArgs, {
-    ...options,
-    environment: { ...options.environment, [marker]: "1" },
-    identifyingVariable: `${marker}=1`,
-  });
-  started.resolve(child);
+  const child = await relay.start(() =>
+    ChildCommand.start(commandArgs, {
+      ...options,
+      isDetached,
+      environment: { ...options.environment, [marker]: "1" },
+      identifyingVariable: `${marker}=1`,
+    }),
+  );
   // A crash or an output error leaves no time for a grace period.
-  const kill = (): void => child.signal("SIGKILL");
+  const kill = (): void => {
+    child.report("exiting: sending SIGKILL to");
+    child.signal("SIGKILL");
+  };
   process.on("exit", kill);
   cleanup.defer(() => void process.off("exit", kill));
 
   const code = await Promise.race([child.ended, mustStop.promise]);
   // Ctrl-C reaches both processes, and Node.js may report the program's exit first.
   await nextTurn();
-  const wasAskedToEnd = END_SIGNALS.some((name) => received.has(name));
-  if (code === null || child.wasKilled() || wasAskedToEnd || signal.aborted) {
-    // A second signal would cut short the cleanup that the first one began.
-    if (wasAskedToEnd && !received.has("SIGTERM")) await child.waitForAll(graceMs, signal);
+  const wasSignalled = received.size > 0;
+  if (code === null || child.wasKilled() || wasSignalled || signal.aborted) {
+    await relay.forwarded();
+    if (options.isPatient === true) {
+      await child.waitForAll(SILENT_WAIT_MS, signal);
+      if (!signal.aborted) child.report("keeping the lock until these processes end:");
+      await child.waitForAll(Infinity, signal);
+    } else if (wasSignalled && !received.has("SIGTERM")) {
+      // A second signal would cut short the cleanup that the first one began.
+      await child.waitForAll(graceMs, signal);
+    }
     // A job that survived an earlier SIGTERM must still learn that its lock is lost.
     const wasTold = received.has("SIGTERM") && !signal.aborted;
     await (wasTold ? child.killAfter(graceMs) : child.terminate(graceMs));

@@ -1,10 +1,12 @@
 import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 
 import { until } from "@quorate/testkit/eventually";
+import { killOnExit } from "@quorate/testkit/process-exit";
 
 import { observeProcess } from "../../src/process/process-identity.ts";
 import { LocalQuorate, PROGRAM } from "./local-quorate.ts";
@@ -84,15 +86,100 @@ test("lock and watch run a user's program", async (context) => {
     },
   );
 
-  await context.test("lock: only an undisturbed program leaves background processes", async () => {
-    const script = `sleep 60 >/dev/null 2>&1 & echo $! > ${file}`;
-    await quorate.fail(137, "lock", "l", "--", "sh", "-c", `${script}; kill -9 $$`);
-    assert.equal(observeProcess(Number(told())), null);
-    const { stderr } = await quorate.run(["lock", "l", "--", "sh", "-c", `${script}; exit 141`]);
-    assert.notEqual(observeProcess(Number(told())), null);
-    process.kill(Number(told()));
-    assert.match(stderr, /warning: .* without the lock/u);
+  await context.test("lock: without --grace, it waits for a worker and names it", async () => {
+    const go = join(quorate.stateHome, "go");
+    const job = `sh -c 'trap "" TERM; echo $$ > ${file}; until [ -e ${go} ]; do sleep 0.1; done; echo clean > ${file}'; true`;
+    writeFileSync(file, "");
+    const child = quorate.spawn(["lock", "patient", "--", "sh", "-c", job]);
+    const exited = once(child, "exit");
+    let stderr = "";
+    child.stderr?.on("data", (text) => (stderr += String(text)));
+    await until("the worker to start", () => told() !== "", 10);
+    child.kill("SIGTERM");
+    await until("the message", () => stderr.endsWith("\n"), 10);
+    assert.match(stderr, new RegExp(`^quorate: keeping the lock .* ${Number(told())} \\(`, "u"));
+    assert.match((await quorate.run(["ls", "patient/"])).stdout, /patient/u);
+    writeFileSync(go, "");
+    assert.deepEqual([await exited, told()], [[143, null], "clean\n"]);
   });
+
+  /** Starts the installed program in a process group of its own, with a job that logs its signals. */
+  async function startLogging(prefix: string[], args: string[]) {
+    writeFileSync(file, "");
+    const traps = ["HUP", "USR1", "USR2"].map((name) => `trap "echo ${name} >> ${file}" ${name}`);
+    const script = `${traps.join(";")}; trap "exit 7" TERM; echo $$ > ${file}; ${LOOP}`;
+    const [program = "", ...words] = [...prefix, "sh", PROGRAM, ...args, "--", "sh", "-c", script];
+    const env = { ...quorate.environment(), QUORATE_NODEJS: process.execPath };
+    const child = killOnExit(spawn(program, words, { env, detached: true, stdio: "ignore" }));
+    const exited = once(child, "exit");
+    await until("the job to start", () => told() !== "", 10);
+    return { pid: child.pid ?? assert.fail(), jobPid: Number(told()), exited };
+  }
+
+  await context.test("nohup protects the command and its job, and only from SIGHUP", async () => {
+    for (const [prefix, signals] of [
+      [["nohup"], "USR1"],
+      [[], "HUP USR1"],
+    ] as const) {
+      const { pid, exited } = await startLogging([...prefix], ["lock", "l"]);
+      process.kill(-pid, "SIGHUP");
+      if (prefix.length === 0) await until("SIGHUP", () => told().includes("HUP"), 10);
+      process.kill(pid, "SIGUSR1");
+      await until("SIGUSR1", () => told().includes("USR1"), 10);
+      process.kill(pid, "SIGTERM");
+      assert.deepEqual(await exited, [7, null]);
+      assert.equal(told().trim().split("\n").slice(1).join(" "), signals);
+    }
+  });
+
+  await context.test("a signal to the group reaches a job in that group once", async () => {
+    const { pid, jobPid, exited } = await startLogging([], WATCH);
+    process.kill(-pid, "SIGUSR1");
+    process.kill(pid, "SIGUSR2");
+    await exited;
+    assert.equal(observeProcess(jobPid), null);
+    assert.deepEqual(told().trim().split("\n").slice(1).toSorted(), ["USR1", "USR2"]);
+  });
+
+  await context.test("lock: SIGTSTP suspends the job too, and SIGCONT resumes it", async () => {
+    const { pid, jobPid, exited } = await startLogging([], ["lock", "l"]);
+    process.kill(pid, "SIGTSTP");
+    await until(
+      "both to stop",
+      () => [pid, jobPid].every((one) => observeProcess(one)?.paused),
+      10,
+    );
+    process.kill(pid, "SIGCONT");
+    process.kill(pid, "SIGTERM");
+    assert.deepEqual(await exited, [7, null]);
+  });
+
+  await context.test(
+    "lock --grace: only an undisturbed program leaves background processes",
+    async () => {
+      const script = `sleep 60 >/dev/null 2>&1 & echo $! > ${file}`;
+      const killed = await quorate.runApart([
+        "lock",
+        "l",
+        "--grace",
+        "5s",
+        "--",
+        "sh",
+        "-c",
+        `${script}; kill -9 $$`,
+      ]);
+      assert.equal(killed.code, 137);
+      assert.match(
+        killed.stderr,
+        new RegExp(`^quorate: sending SIGTERM to ${Number(told())} `, "u"),
+      );
+      assert.equal(observeProcess(Number(told())), null);
+      const { stderr } = await quorate.run(["lock", "l", "--", "sh", "-c", `${script}; exit 141`]);
+      assert.notEqual(observeProcess(Number(told())), null);
+      process.kill(Number(told()));
+      assert.match(stderr, /warning: .* without the lock/u);
+    },
+  );
 
   await context.test(
     "lock: warns of exactly the words that it takes from the command",

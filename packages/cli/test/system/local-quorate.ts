@@ -89,7 +89,7 @@ export class LocalQuorate {
 
   /** Starts the command; the caller waits for its end. */
   spawn(args: readonly string[], environment: Readonly<Record<string, string>> = {}): ChildProcess {
-    const env = { ...this.#environment(), ...environment };
+    const env = { ...this.environment(), ...environment };
     return killOnExit(
       spawn(process.execPath, [PROGRAM, ...args], { env, timeout: COMMAND_TIMEOUT_MS }),
     );
@@ -98,7 +98,7 @@ export class LocalQuorate {
   /** Runs the command to completion, in this process unless it needs its own. */
   run(args: readonly string[], input: string | Uint8Array = ""): Promise<Ended> {
     if (args.some((word) => NEEDS_OWN_PROCESS.has(word))) return this.runApart(args, input);
-    const environment = this.#environment();
+    const environment = this.environment();
     const invocation = { environment, workingDirectory: process.cwd(), script: PROGRAM };
     const around = {
       environment,
@@ -122,7 +122,7 @@ export class LocalQuorate {
     return { code: ended[0] as number | null, stdout: out, stderr: errors };
   }
 
-  #environment(): Readonly<Record<string, string | undefined>> {
+  environment(): Readonly<Record<string, string | undefined>> {
     return { ...process.env, XDG_STATE_HOME: this.stateHome };
   }
 

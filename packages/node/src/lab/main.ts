@@ -17,6 +17,9 @@ import { exportTest } from "./replay/export-test.ts";
 import { recordStory, simulateStory } from "./simulated-stories.ts";
 import { checkApp } from "./check-app.ts";
 
+// A hang-up reaches the command's whole process group.
+if (process.env["QUORATE_NOHUP"] === "1") process.on("SIGHUP", () => undefined);
+
 async function run([
   job,
   firstArg = "",

@@ -1,4 +1,5 @@
 import { once } from "node:events";
+import { closeSync, constants, openSync } from "node:fs";
 
 import { type Lock, type QuorateClient, RequestError } from "@quorate/client/lib";
 import { textOfBytes } from "@quorate/wire/text";
@@ -24,6 +25,7 @@ outlasts any outage, whatever --timeout says. The exit code is the command's.
 The command receives the holder's key in QUORATE_LOCK_KEY and a fencing token in QUORATE_LOCK_TOKEN
 (also as etcdctl's ETCD_LOCK_KEY and ETCD_LOCK_REV). The token increases with each holder.
 Signals are forwarded to the command and its descendants, and the lock is held until they end.
+Without --grace, nothing is killed while the lock is held.
 If the lock is lost, the command and its descendants get SIGTERM, then SIGKILL after --grace.
 Another client may hold the lock by then, so pass the token to the protected resource, and have it
 reject any token lower than the highest it has seen.
@@ -137,8 +139,6 @@ async function runWithLock(
 ): Promise<number> {
   const key = textOfBytes(heldLock.key);
   const token = String(heldLock.token);
-  // On a terminal, the child must stay in the foreground process group to read input.
-  const isDetached = context.stdin.isTTY !== true;
   const environment = {
     ...context.environment,
     QUORATE_LOCK_KEY: key,
@@ -150,10 +150,12 @@ async function runWithLock(
   const { code } = await runJob(commandArgs, {
     environment,
     input: null,
-    isDetached,
+    // To prompt on a terminal, and to get its keys, the job must stay in this process group.
+    isDetached: !hasTerminal(),
     graceMs: grace ?? GRACE_DEFAULT_MS,
     // While the lock is held, a slow shutdown harms nobody, so only the user may limit it.
     stopSignals: grace === null ? [] : ["SIGTERM"],
+    isPatient: grace === null,
     signal: heldLock.signal,
     onBackgroundProcesses: () =>
       context.printer.error(
@@ -162,6 +164,16 @@ async function runWithLock(
   });
   if (heldLock.signal.aborted) throw lostError(lockDescription, heldLock.signal);
   return code;
+}
+
+/** Whether this process has a controlling terminal, wherever its input and output go. */
+function hasTerminal(): boolean {
+  try {
+    closeSync(openSync("/dev/tty", constants.O_RDONLY | constants.O_NONBLOCK));
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 export function addLockCommand({ program, runAction }: CommandLine): void {
@@ -174,7 +186,7 @@ export function addLockCommand({ program, runAction }: CommandLine): void {
     .addOption(holderTtlOption())
     .addOption(
       new Option("--grace <duration>", "time between SIGTERM and SIGKILL")
-        .default(null, "5s")
+        .default(null, "5s, and only if the lock is lost")
         .argParser(durationArgument),
     )
     .addHelpText("after", EXAMPLES)

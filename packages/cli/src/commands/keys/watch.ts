@@ -3,7 +3,8 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 
 import type { KeyEvent, QuorateClient } from "@quorate/client/lib";
 
-import { FORWARDED_SIGNALS, GRACE_DEFAULT_MS, runJob } from "../../process/job.ts";
+import { GRACE_DEFAULT_MS, runJob } from "../../process/job.ts";
+import { FORWARDED_SIGNALS } from "../../process/signal-relay.ts";
 import { type CommandLine, wholeNumberArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { createAccessDeniedReporter } from "../../keys/denial-notice.ts";
