@@ -46,12 +46,12 @@ export interface Leadership extends AsyncDisposable {
    * leads.
    */
   proclaim(value: ByteSource, options?: OrDefault<RequestOptions>): Promise<void>;
-  /** Gives up leadership, which passes to the next candidate. */
-  resign(options?: OrDefault<RequestOptions>): Promise<void>;
   /**
-   * Like `resign`, but waits for a second at most, and never rejects. If the request fails,
-   * leadership passes on when the lease expires.
+   * Gives up leadership, which passes to the next candidate. If this rejects, as in an outage, the
+   * client keeps trying in the background until it is closed.
    */
+  resign(options?: OrDefault<RequestOptions>): Promise<void>;
+  /** Like `resign`, but waits for a second at most, and never rejects. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 

@@ -10,7 +10,6 @@ import {
   expiringAbortController,
   removeAbortListener,
 } from "../runtime/abort-listeners.ts";
-import { callRequest } from "../connection/call-request.ts";
 import type { ClientCalls } from "../connection/client-calls.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
 import { PassedOptions, REQUEST_OPTIONS } from "../arguments/options-argument.ts";
@@ -20,6 +19,7 @@ import { type ClientLease, leaseLostError } from "../store/lease.ts";
 import type { LeaseCalls } from "../store/lease-calls.ts";
 import type { Writes } from "../store/writes.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
+import { revokeLater, revokeNowOrLater } from "./revocation-retries.ts";
 
 /**
  * How long the lease of a released lock is kept for reuse. A lease is kept only if the client seems
@@ -98,6 +98,8 @@ const sparesByClient = new WeakMap<LeaseDependencies, SpareLeases>();
  */
 export class HolderLease {
   readonly id: LeaseId;
+  /** Whether the lease is left over from an earlier lock, and so needed no grant. */
+  readonly isReused: boolean;
   readonly #deps: LeaseDependencies;
   readonly #spares: SpareLeases;
   readonly #lease: ClientLease;
@@ -121,8 +123,10 @@ export class HolderLease {
     const spares = sparesByClient.get(deps) ?? new SpareLeases(deps.calls);
     sparesByClient.set(deps, spares);
     const { wasLockRecentlyReleased } = spares;
-    const lease = spares.take(ttlMs) ?? (await deps.leases.grant(ttlMs, options));
-    return new HolderLease(deps, { spares, lease, ttlMs, wasLockRecentlyReleased });
+    const spare = spares.take(ttlMs);
+    const lease = spare ?? (await deps.leases.grant(ttlMs, options));
+    const isReused = spare !== null;
+    return new HolderLease(deps, { spares, lease, ttlMs, wasLockRecentlyReleased, isReused });
   }
 
   private constructor(
@@ -132,9 +136,11 @@ export class HolderLease {
       lease: ClientLease;
       ttlMs: number;
       wasLockRecentlyReleased: boolean;
+      isReused: boolean;
     },
   ) {
     this.id = options.lease.id;
+    this.isReused = options.isReused;
     this.#deps = deps;
     this.#spares = options.spares;
     this.#lease = options.lease;
@@ -168,22 +174,25 @@ export class HolderLease {
   async markLost(reason: RequestError): Promise<void> {
     if (this.#releasePromise !== null) return;
     this.#lease.end(reason);
-    await this.#lease[Symbol.asyncDispose]();
+    await this.awaitDisposal(this.revoke());
   }
 
   /**
    * Revokes the lease. This also deletes this client's key in the lock's queue, if that key was
-   * written.
+   * written. If the request fails, this rejects, and the lease is revoked in the background.
    */
   revoke(options: OrDefault<RequestOptions> = {}): Promise<void> {
-    return this.#lease.revoke(options);
+    return this.#lease.revoke(options).catch((error: unknown) => {
+      revokeLater(this.#deps.calls, this.id);
+      throw error;
+    });
   }
 
-  /** Like {@link revoke}, but retries through an outage, and never rejects. */
+  /** Like {@link revoke}, but makes its first retry at once, and never rejects. */
   async revokeWithRetries(): Promise<void> {
     // A lease that has timed out is already being revoked.
     if (this.hasTimedOut) return;
-    await this.revoke().catch(() => this.#revokeOnceReachable());
+    await this.#lease.revoke().catch(() => revokeNowOrLater(this.#deps.calls, this.id));
   }
 
   /**
@@ -194,7 +203,7 @@ export class HolderLease {
     return awaitDisposal(this.#deps.calls.context, release);
   }
 
-  /** Releases the lock, whose key is `key`. If this fails, the lease is no longer kept alive. */
+  /** Releases the lock, whose key is `key`. If this fails, the lease is revoked in the background. */
   release(key: Uint8Array, options: OrDefault<RequestOptions> = {}): Promise<void> {
     if (this.#releasePromise !== null) return this.#releasePromise;
     const willReuseLease = this.#mayReuse && !this.signal.aborted;
@@ -231,34 +240,13 @@ export class HolderLease {
       else void this.#lease[Symbol.asyncDispose]();
     } catch (error) {
       this.#lease.end(reason);
+      revokeLater(this.#deps.calls, this.id);
       throw error;
     }
   }
 
   readonly #onLeaseEnd = (): void => {
     this.#controller.abort(this.#lease.signal.reason);
-    if (this.#lease.hasTimedOut) void this.#revokeOnceReachable();
+    if (this.#lease.hasTimedOut) void revokeNowOrLater(this.#deps.calls, this.id);
   };
-
-  /**
-   * Revokes the lease as soon as the cluster is reachable again. A client may give up on a lock
-   * during an outage, but its lease survives the outage. Unless the lease is revoked, the client's
-   * key stays in the lock's queue and blocks the other waiters.
-   *
-   * If the cluster was restored from a backup, the client normally fails its next request with
-   * `historyChanged`. This background request is exempt, so that the application sees the error on
-   * one of its own requests.
-   */
-  async #revokeOnceReachable(): Promise<void> {
-    const request = callRequest("LeaseRevoke", {
-      operationName: "lease revocation",
-      fields: () => ({ leaseId: this.id, session: null }),
-      extractResult: () => true,
-    });
-    try {
-      await this.#deps.calls.callUnthrottled({ timeoutMs: Infinity, signal: null }, request);
-    } catch {
-      // The lease has already ended, or will expire.
-    }
-  }
 }

@@ -12,6 +12,8 @@ import { RequestError } from "../runtime/request-error.ts";
 import { retryPauseMs } from "../runtime/retry-pause.ts";
 import { denialCode } from "../security/denial.ts";
 import { trackRemainingLimits, toRequestOptions } from "../store/call-scope.ts";
+import { compare } from "../store/compare.ts";
+import { put, txn } from "../store/operations.ts";
 import { Contenders } from "./contenders.ts";
 import { leaseLostError } from "../store/lease.ts";
 import type { LeaseCalls } from "../store/lease-calls.ts";
@@ -105,7 +107,8 @@ const KEY_MONITOR_DELAY_MS = 50;
  */
 export function acquire(deps: ClientDependencies, options: AcquireOptions): Promise<Holder> {
   return contend(deps, options, async (attempt, lease) => {
-    const holder = await enqueue(attempt, lease);
+    const { holder, isAlone } = await enqueue(attempt, lease);
+    if (isAlone) return admitAlone(attempt, holder);
     const onUnwatched = (revision: number): void => scheduleKeyMonitor(deps, holder, revision);
     const ticket = { key: holder.key, token: holder.token, onUnwatched };
     return requireAdmitted(
@@ -141,7 +144,8 @@ export async function tryAcquire(
     { ...options, limits: remainingLimits() },
     async (attempt, lease) => {
       const { contenders, admission, limits } = attempt;
-      const holder = await enqueue(attempt, lease);
+      const { holder, isAlone } = await enqueue(attempt, lease);
+      if (isAlone) return { lease, holder: admitAlone(attempt, holder) };
       const queue = await WaitQueue.read(deps.reads, contenders, admission, limits);
       const result = queue.resultFor(holder, true);
       if (result?.kind === "admitted") scheduleKeyMonitor(deps, holder, queue.revision);
@@ -274,16 +278,42 @@ function explainDenied(error: unknown, options: AcquireOptions): unknown {
   return new RequestError(error.code, error.outcome, { message, cause: error });
 }
 
-async function enqueue(attempt: Attempt, lease: HolderLease): Promise<Holder> {
+/**
+ * Creates the contender's key. `isAlone` says that the queue's range is known to have been empty
+ * until then, so that there is no need to read it.
+ *
+ * A condition finds that out, because it stops at the first key. A read in the transaction would
+ * make every member scan the whole range, and be refused if the application keeps many keys there.
+ * The condition is nested so that the put, whose value may be large, is not needed in two branches.
+ *
+ * A reused lease has already saved a round trip, and gets a plain put. The condition takes a write
+ * off the store's fast path, which would slow down clients that contend in a loop.
+ */
+async function enqueue(
+  attempt: Attempt,
+  lease: HolderLease,
+): Promise<{ readonly holder: Holder; readonly isAlone: boolean }> {
   const { deps, options, contenders, limits } = attempt;
   const key = contenders.keyOf(lease.id);
-  const { revision: token } = await deps.writes.put(key, options.value, {
-    ...limits,
-    ...enqueueTimeout(deps, options),
-    lease,
-  });
+  const requestOptions = { ...limits, ...enqueueTimeout(deps, options) };
+  if (lease.isReused) {
+    const { revision } = await deps.writes.put(key, options.value, { ...requestOptions, lease });
+    options.onQueued?.();
+    return { holder: { key, token: revision, lease }, isAlone: false };
+  }
+  const isEmpty = txn({ compare: [compare(contenders.range, "version", "=", 0)] });
+  const result = await deps.writes.txn(
+    { success: [isEmpty, put(key, options.value, { lease })] as const },
+    requestOptions,
+  );
   options.onQueued?.();
-  return { key, token, lease };
+  const isAlone = result.succeeded && result.responses[0].succeeded;
+  return { holder: { key, token: result.revision, lease }, isAlone };
+}
+
+function admitAlone(attempt: Attempt, holder: Holder): Holder {
+  scheduleKeyMonitor(attempt.deps, holder, holder.token);
+  return requireAdmitted(attempt, holder, { kind: "admitted" });
 }
 
 function scheduleKeyMonitor(deps: ClientDependencies, holder: Holder, seenRevision: number): void {

@@ -49,12 +49,12 @@ export interface Lock extends AsyncDisposable {
    * `signal.reason` is then a RequestError with the code `leaseNotFound`.
    */
   readonly signal: AbortSignal;
-  /** Releases the lock to the next waiter. */
-  release(options?: OrDefault<RequestOptions>): Promise<void>;
   /**
-   * Like `release`, but waits for a second at most, and never rejects. If the request fails, the lock
-   * is freed after its TTL.
+   * Releases the lock to the next waiter. If this rejects, as in an outage, the client keeps trying
+   * in the background until it is closed.
    */
+  release(options?: OrDefault<RequestOptions>): Promise<void>;
+  /** Like `release`, but waits for a second at most, and never rejects. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 

@@ -36,13 +36,17 @@ class TrackingStack extends SimStack {
   }
 }
 
-/** A program that uses every kind of long-lived resource. */
-async function busyProgram(scene: Scene, endpoints: readonly string[]) {
+function trackedClient(scene: Scene, endpoints: readonly string[]) {
   const process = new SimProcess(scene.scheduler, 1, () => undefined);
   const stack = new TrackingStack(scene.streams, "busy", process);
   const random = (): number => scene.random.below(2 ** 32) / 2 ** 32;
   const platform = { stack, random, newBootId: () => "busy" };
-  const client = new QuorateClient({ endpoints }, platform);
+  return { client: new QuorateClient({ endpoints }, platform), stack };
+}
+
+/** A program that uses every kind of long-lived resource. */
+async function busyProgram(scene: Scene, endpoints: readonly string[]) {
+  const { client, stack } = trackedClient(scene, endpoints);
   const held = await scene.until(
     Promise.all([
       client.lock("lock"),
@@ -126,4 +130,34 @@ test("a lock disposed during an outage is still released once the cluster return
   // The outage is over, so disposal waits for the reply again.
   await scene.until(Promise.resolve(next[Symbol.asyncDispose]()));
   assert.equal(await scene.until(client.leader("l")), null);
+});
+
+test("the retries of failed releases let the process exit, and end when the client is closed", async (scene) => {
+  const cluster = await scene.cluster();
+  const { client, stack } = trackedClient(scene, cluster.endpoints);
+  const locks = await scene.until(
+    Promise.all(["a", "b", "c", "d"].map((name) => client.lock(name, { ttlMs: 60_000 }))),
+  );
+  cluster.stop();
+  const isIdle = (): boolean => stack.handles.size === 0;
+  const releases = locks.map((lock, at) => lock.release({ timeoutMs: 100 + 700 * at }));
+  await scene.until(Promise.all(releases.map((release) => assert.rejects(release))));
+  for (let round = 0; round < 3; round++) {
+    assert.ok(await scene.runUntil(isIdle, 2100), "something keeps the process alive");
+    await scene.runFor(1100);
+  }
+  await scene.until(client.close());
+  await scene.start(cluster);
+  await scene.runFor(5000);
+  const other = scene.program("other", { endpoints: cluster.endpoints }).client;
+  assert.equal((await scene.until(other.leases())).length, locks.length);
+});
+
+test("a process can exit as soon as its release has failed", async (scene) => {
+  const cluster = await scene.cluster();
+  const { client, stack } = trackedClient(scene, cluster.endpoints);
+  const lock = await scene.until(client.lock("l", { ttlMs: 60_000 }));
+  cluster.stop();
+  await scene.until(assert.rejects(lock.release({ timeoutMs: 300 })));
+  assert.ok(await scene.runUntil(() => stack.handles.size === 0, 50));
 });

@@ -33,6 +33,7 @@ async function setUp(scene: Scene) {
   await change({ kind: "enableAuth" });
   return {
     admin,
+    app,
     shop: app.namespace("shop/"),
     revoke: () => change({ kind: "revokeRole", ...ROLE }),
     restore: () => change({ kind: "grantRole", ...ROLE }),
@@ -86,6 +87,24 @@ test("revoked access: a watch, an election observer and a lease keep working aft
   assert.equal((await scene.until(proclaimed)).value?.text(), "second");
   await scene.runFor(10_000);
   assert.equal(await leaseOf(), lease);
+});
+
+test("a lock needs no permission beyond the range of its contenders' keys", async (scene) => {
+  const { admin, app } = await setUp(scene);
+  const keys = { from: "jobs/0", to: "jobs/g" };
+  const grant = (type: "write" | "readwrite") =>
+    scene.until(admin.auth.change([{ kind: "grantPermission", role: ROLE.role, type, keys }]));
+  await grant("write");
+  await assert.rejects(scene.until(app.lock("jobs")), {
+    code: "permissionDenied",
+    message: /needs readwrite permission on the prefix "jobs\/"/u,
+  });
+  await grant("readwrite");
+  const first = await scene.until(app.lock("jobs"));
+  const second = app.lock("jobs");
+  await scene.runFor(100);
+  await scene.until(first.release());
+  assert.ok((await scene.until(second)).token > first.token);
 });
 
 test("revoked access: the user's locks, watches and election observers fail with 'permissionDenied'", async (scene) => {

@@ -12,6 +12,7 @@ import { ApplicationFaults } from "./application-faults.ts";
 import { checkBusyLockHolder } from "./busy-holder.ts";
 import { CommandChecker } from "./command-checker.ts";
 import { Deployment } from "./deployment.ts";
+import { checkIdleQueues } from "./idle-queues.ts";
 import { checkOutages } from "./outage-check.ts";
 import { SimApplication } from "./sim-application.ts";
 import { SimCache } from "./sim-cache.ts";
@@ -114,6 +115,7 @@ export async function runApplications(testbed: Testbed, plan: SimulationPlan): P
   for (const mirror of mirrors) await mirror.check(testbed);
   await services.check(testbed);
   if (testbed.random.fork("has outages").chance(0.5)) await checkOutages(testbed, cluster, program);
+  else await checkIdleQueues(testbed, cluster, program);
   await checkBusyLockHolder(testbed, cluster, (endpoints) => program("busy", endpoints));
   await checkOneExtraScenario(testbed);
 }

@@ -9,6 +9,7 @@
  * - Watches Tell All: a watch delivers every change.
  * - Leases Last: a lease lasts for its TTL, and then expires.
  * - Permits Limit: a semaphore never has more holders than its limit.
+ * - Queues Drain: soon after faults end, no idle, living client has a key in a lock's queue.
  * - One History: no client switches to a different or restored cluster without noticing.
  * - Mirrors Match: a client's local copy of keys equals the store at the copy's revision.
  * - Bounded Windows: data that is in flight or uncommitted stays within its limits.
@@ -45,6 +46,7 @@ export const INVARIANTS = [
   "Leases Last",
   "Locks Exclude",
   "Permits Limit",
+  "Queues Drain",
   "One History",
   "Mirrors Match",
   "Services Stay Listed",
