@@ -177,6 +177,28 @@ test("up --app: a bad module costs one stopped node at most, and no data", async
   await transfer();
 });
 
+test("restart all: starts the node that a failed restart left down, but none that the user stopped", async (t) => {
+  const quorate = await LocalQuorate.prepare(t, 3);
+  const path = ledgerWith(quorate, "ledger", "");
+  await quorate.up("-n", "3", "--app", path);
+  const failAndRepair = async (): Promise<void> => {
+    writeFileSync(path, THROWING_MODULE);
+    assert.match((await quorate.fail(2, "restart", "all")).stderr, /only n1 is stopped/u);
+    ledgerWith(quorate, "ledger", "");
+  };
+  const stayDown = async (): Promise<string[]> =>
+    (await quorate.succeed("restart", "all")).match(/n\d(?= was down, and stays down)/gu) ?? [];
+  await failAndRepair();
+  await quorate.succeed("kill", "n3");
+  assert.deepEqual(await stayDown(), ["n3"]);
+  assert.equal(quorate.livingProcesses().length, 2);
+  await quorate.succeed("start");
+  await failAndRepair();
+  await quorate.succeed("stop", "n1");
+  assert.deepEqual(await stayDown(), ["n1"]);
+  assert.equal(quorate.livingProcesses().length, 2);
+});
+
 test("single-node cluster: a restart rejects a broken application module without losing data", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 1);
   const runs = join(quorate.stateHome, "runs");

@@ -4,6 +4,7 @@ import { ClusterMonitor } from "../../cluster/observation/cluster-monitor.ts";
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import type { LocalCluster, LocalNodeState } from "../../local-cluster/local-cluster.ts";
+import { awaitsRestart, RESTART_COMMAND } from "../../local-cluster/folders/run-file.ts";
 import { needsRoles } from "../../target/node-selector.ts";
 import { checkAppBeforeStopping } from "../../local-cluster/processes/check-app.ts";
 import { requireLocalCluster } from "../../target/resolve-target.ts";
@@ -30,6 +31,7 @@ const RESTART_EXAMPLES = `
 Examples:
   quorate restart n2
   quorate restart leader
+  quorate restart all        a node that you stopped or killed stays down
 `;
 
 interface StopOptions {
@@ -51,16 +53,29 @@ export async function selectLocalNodes(
   return await resolveNodes(context, { cluster, selectors, eligibleStates, monitor });
 }
 
+/** Selects the nodes that should be running: `all` includes one that a failed restart left down. */
+async function selectNodesToStop(
+  context: CommandContext,
+  cluster: LocalCluster,
+  selectors: readonly string[],
+): Promise<NodeId[]> {
+  const ids = await selectLocalNodes(context, cluster, selectors, ["running", "paused"]);
+  if (!selectors.includes("all")) return ids;
+  const leftDown = cluster.nodes().filter(({ latestRun }) => awaitsRestart(latestRun));
+  return [...new Set([...leftDown.map(({ id }) => id), ...ids])];
+}
+
 async function stopNodes(
   context: CommandContext,
   cluster: LocalCluster,
   ids: readonly NodeId[],
   graceMs: number | null,
+  requestedBy: string,
 ): Promise<{ id: NodeId; ending: string }[]> {
   return await Promise.all(
     ids.map(async (id) => {
       const { pid } = cluster.node(id);
-      const stopOutcome = await cluster.stop(id, graceMs, "quorate stop");
+      const stopOutcome = await cluster.stop(id, graceMs, requestedBy);
       const outcomeLabels = { stopped: "Stopped", killed: "Grace period expired: killed" } as const;
       context.printer.line(
         stopOutcome === null
@@ -80,8 +95,8 @@ async function stop(
   requireSelectors(selectors, "stop");
   const cluster = requireLocalCluster(context);
   using _lock = await acquireClusterLock(context, cluster.name, null);
-  const ids = await selectLocalNodes(context, cluster, selectors, ["running", "paused"]);
-  const stopped = await stopNodes(context, cluster, ids, options.grace);
+  const ids = await selectNodesToStop(context, cluster, selectors);
+  const stopped = await stopNodes(context, cluster, ids, options.grace, "quorate stop");
   context.printer.printJsonDocument("StopResult", { stopped });
 }
 
@@ -93,12 +108,19 @@ async function restart(
   requireSelectors(selectors, "restart");
   const cluster = requireLocalCluster(context);
   using clusterLock = await acquireClusterLock(context, cluster.name, null);
-  const ids = await selectLocalNodes(context, cluster, selectors, ["running", "paused"]);
+  const ids = await selectNodesToStop(context, cluster, selectors);
   const stoppedId = await checkAppBeforeStopping(cluster.file.app, cluster.nodes(), ids, (id) =>
-    stopNodes(context, cluster, [id], options.grace),
+    stopNodes(context, cluster, [id], options.grace, RESTART_COMMAND),
   );
   const otherIds = ids.filter((id) => id !== stoppedId);
-  await stopNodes(context, cluster, otherIds, options.grace);
+  await stopNodes(context, cluster, otherIds, options.grace, RESTART_COMMAND);
+  const omitted = selectors.includes("all")
+    ? cluster.nodes().filter(({ id }) => !ids.includes(id))
+    : [];
+  for (const { id } of omitted) {
+    const { printer } = context;
+    printer.line(printer.hints.rewrite(`! ${id} was down, and stays down: quorate start ${id}`));
+  }
   await startNodes(context, cluster, ids, { ...options, clusterLock });
 }
 

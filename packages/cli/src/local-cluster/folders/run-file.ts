@@ -11,6 +11,14 @@ export interface LastExit {
   readonly reason: string;
 }
 
+/** Stands in {@link LastExit.reason} while a restart has stopped a node, and has yet to start it. */
+export const RESTART_COMMAND = "quorate restart";
+
+/** Whether a restart stopped the node, and then failed or was interrupted. */
+export function awaitsRestart(run: RunFile | null): boolean {
+  return run?.lastExit?.reason.includes(RESTART_COMMAND) === true;
+}
+
 /** The contents of `run.json`: the node's most recently started process. */
 export interface RunFile extends ProcessIdentity {
   /** The process's unique id, from its handshake. Null until the first handshake. */
