@@ -148,9 +148,12 @@ simulate(
     const [leader, target] = harness.leaderAndFollowers;
     const targetId = etcdIdOf(leader.status()?.clusterId ?? "", target.id);
     harness.testbed.partition(target.id, [leader.id]);
-    for (const code of [Code.failedPrecondition, Code.unavailable]) {
+    for (const [code, message] of [
+      [Code.failedPrecondition, /has not taken over.*still may/u],
+      [Code.unavailable, /did not take over/u],
+    ] as const) {
       const moved = harness.awaitWithin("a reply", call(leader, "MoveLeader", { targetId }));
-      await assert.rejects(moved, { code, message: /did not take over/u });
+      await assert.rejects(moved, { code, message });
     }
   },
 );

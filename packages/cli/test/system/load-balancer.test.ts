@@ -103,6 +103,40 @@ test("one reachable node is enough for writes, status and the dashboard", async 
   await Promise.all(daemons.slice(0, 2).map((daemon) => daemon.stop("SIGTERM")));
 });
 
+test("status --wait healthy prints the state that ended its wait, although the node is gone by then", async (t) => {
+  const quorate = await LocalQuorate.prepare(t, 2);
+  await quorate.up("-n", "1");
+  // The node is reachable for the wait, and for no later request.
+  const server = createServer((near) => {
+    near
+      .on("error", () => undefined)
+      .once("data", (hello: Buffer) => {
+        if (!hello.includes("quorate-watch")) {
+          near.destroy();
+          return;
+        }
+        const far = connect(quorate.basePort, "127.0.0.1");
+        far.write(hello);
+        near.pipe(far).pipe(near);
+        far.on("error", () => undefined).on("close", () => near.destroy());
+        near.on("close", () => far.destroy());
+      });
+  });
+  t.after(() => void server.close());
+  await once(server.listen(quorate.basePort + 1, "127.0.0.1"), "listening");
+  const endpoint = `127.0.0.1:${quorate.basePort + 1}`;
+  const printed = await quorate.succeed(
+    "status",
+    "--wait",
+    "healthy",
+    "--endpoints",
+    endpoint,
+    "-o",
+    "json",
+  );
+  assert.partialDeepStrictEqual(JSON.parse(printed), { health: "healthy", leader: "n1" });
+});
+
 test("clients and CLI commands work through a load balancer, whichever node the balancer picks", async (t) => {
   const { quorate, listening } = await startCluster(t);
   // Each step has a balancer of its own, so that a late connection cannot take the next one's turn.

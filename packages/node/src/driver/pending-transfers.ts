@@ -71,7 +71,11 @@ function transferOutcome(
   const { leaderId, currentTerm } = view;
   if (view.role === "leader") {
     if (currentTerm === transfer.fromTerm && view.transferTarget !== null) return null;
-    const reason = `${transfer.target} did not take over within an election timeout`;
+    // A TimeoutNow that was delayed starts an election for as long as its term lasts.
+    const reason =
+      currentTerm === transfer.fromTerm
+        ? `${transfer.target} has not taken over within an election timeout, but still may`
+        : `${transfer.target} did not take over, and the leader was elected again`;
     return { kind: "failed", code: "transferFailed", leaderId, reason };
   }
   if (currentTerm > transfer.fromTerm && leaderId !== null) {

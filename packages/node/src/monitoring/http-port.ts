@@ -58,6 +58,8 @@ export class HttpPort implements Listener {
       { maxHeaderSize: HEADERS_MAX_BYTES, requireHostHeader: false },
       (request, response) => void this.#respond(request, response),
     );
+    // Without this, Node.js drops the request of a client that closes its side, as `nc` does.
+    Object.assign(server, { httpAllowHalfOpen: true });
     server.maxRequestsPerSocket = 1;
     server.on("connection", (socket) => this.#admit(socket));
     try {

@@ -198,6 +198,11 @@ test("PendingTransfers: reports whether a leadership transfer succeeded, failed 
     ["transferFailed", "n2", "noLeader", "stopping"],
   );
   assert.partialDeepStrictEqual(outcomes[0], {
-    reason: "n2 did not take over within an election timeout",
+    reason: "n2 has not taken over within an election timeout, but still may",
+  });
+  add();
+  transfers.settle({ ...leading, currentTerm: 4, transferTarget: null }, 5);
+  assert.partialDeepStrictEqual(outcomes.at(-1), {
+    reason: "n2 did not take over, and the leader was elected again",
   });
 });

@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import * as http from "node:http";
 import { connect, type Socket } from "node:net";
+import { text } from "node:stream/consumers";
 import { test, type TestContext } from "node:test";
 import { until } from "@quorate/testkit/eventually";
 import { freePorts } from "@quorate/testkit/free-ports";
@@ -68,6 +70,26 @@ test("HttpPort: a flood of idle connections does not end a probe that is being s
   await until("the oldest is closed", () => idle[0]?.destroyed === true);
   answered.resolve();
   assert.equal((await probe).status, 200);
+});
+
+test("HttpPort: a client that half-closes gets its reply, and one that sent no request is closed", async (t) => {
+  const requests = new Set<Socket>();
+  const onRequest = (message: unknown): void =>
+    void requests.add((message as { socket: Socket }).socket);
+  subscribe("http.server.request.start", onRequest);
+  t.after(() => unsubscribe("http.server.request.start", onRequest));
+  const serve = async () => {
+    await until("the server has seen the end", () =>
+      [...requests].every((one) => one.readableEnded),
+    );
+    return { status: 200, text: "ok" };
+  };
+  const port = new HttpPort({ http, serve, clock: new SimClock(), log: silentLogger() });
+  t.after(() => port.close());
+  await port.listen("127.0.0.1", 0);
+  const replyTo = async (request: string) => await text((await socketTo(port)).end(request));
+  assert.match(await replyTo("GET /readyz HTTP/1.0\r\n\r\n"), /^HTTP\/1.1 200 [^]*ok$/u);
+  assert.equal(await replyTo(""), "");
 });
 
 test("HttpPort: when a request is malformed or producing its reply fails, the client gets an error and the server keeps running", async (t) => {

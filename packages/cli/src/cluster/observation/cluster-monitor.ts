@@ -63,15 +63,20 @@ export class ClusterMonitor {
 
   /** A report built from each node's latest status. */
   report(): ClusterReport {
-    const known = knownNodes(this.#target).map((node) => this.#observe(node));
-    const discovered = unqueriedMembers(known).map((node) => this.#observe(node));
-    const report = reportCluster([...known, ...discovered]);
+    const observations = this.observations();
+    const report = reportCluster(observations);
     const reachesMembersDirectly =
       this.#target.cluster !== null ||
       report.members.some(({ address }) => this.repliesDirectly(address));
     return reachesMembersDirectly
       ? report
-      : reportCluster(replaceDirectConnectionErrors([...known, ...discovered]));
+      : reportCluster(replaceDirectConnectionErrors(observations));
+  }
+
+  /** Each node's latest answer, including those of nodes that belong to another cluster. */
+  observations(): NodeObservation[] {
+    const known = knownNodes(this.#target).map((node) => this.#observe(node));
+    return [...known, ...unqueriedMembers(known).map((node) => this.#observe(node))];
   }
 
   /**

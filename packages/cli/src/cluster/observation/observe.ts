@@ -143,9 +143,14 @@ export async function observeCluster(
       ? await addRelayedStatuses(directObservations, client, target)
       : directObservations;
   const report = reportCluster(nodes);
+  warnIfMixed(report, nodes);
+  return report;
+}
+
+/** Warns if the observed nodes belong to several clusters, or to several lineages of one. */
+export function warnIfMixed(report: ClusterReport, nodes: readonly NodeObservation[]): void {
   const warning = report.mixedClustersWarning ?? describeWorkingPredecessor(repliesOf(nodes));
   if (warning !== null) warnOfMixedClusters(warning);
-  return report;
 }
 
 /** Whether a longer timeout may help: no running node has replied, and at least one timed out. */

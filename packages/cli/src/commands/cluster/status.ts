@@ -10,7 +10,7 @@ import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { printLossPlan } from "../../cluster/reports/loss-plan.ts";
 import { statusOf } from "../../cluster/health/node-health.ts";
-import { observeCluster } from "../../cluster/observation/observe.ts";
+import { observeCluster, warnIfMixed } from "../../cluster/observation/observe.ts";
 import {
   describeNonMemberHosts,
   describePendingHosts,
@@ -57,11 +57,12 @@ const TIMEOUT_MESSAGES: Readonly<Record<WaitCondition, string>> = {
   leader: "the cluster has no leader with a quorum",
 };
 
+/** Resolves with the report that met the condition. */
 async function waitFor(
   context: CommandContext,
   target: Target,
   wait: WaitCondition,
-): Promise<void> {
+): Promise<ClusterReport> {
   const { options } = context;
   await using monitor = new ClusterMonitor(target);
   const restartSafetyCheck = new RestartCheck();
@@ -96,7 +97,10 @@ async function waitFor(
     (await waitUpTo(initialTimeoutMs)) ?? (await waitUpTo(options.timeoutMs - initialTimeoutMs));
   const { timeoutMs } = options;
   const report = finalReport ?? monitor.report();
-  if (isConditionMet(report)) return;
+  if (isConditionMet(report)) {
+    if (wait === "healthy") warnIfMixed(report, monitor.observations());
+    return report;
+  }
   throwIfDenied(target, report);
   printReport(context, target, report);
   throw new CommandError(
@@ -162,8 +166,13 @@ function printReport(
 
 async function status(context: CommandContext, options: StatusOptions): Promise<void> {
   const target = resolveTarget(context);
-  if (options.wait !== undefined) await waitFor(context, target, options.wait);
-  const report = await observeCluster(target, context.options.timeoutMs);
+  // The wait for a leader ends before every node has replied, so its report would show healthy
+  // nodes as silent.
+  if (options.wait === "leader") await waitFor(context, target, "leader");
+  const report =
+    options.wait === "healthy"
+      ? await waitFor(context, target, "healthy")
+      : await observeCluster(target, context.options.timeoutMs);
   throwIfDenied(target, report);
   printReport(context, target, report, options.plan);
   if (report.health !== "unreachable") return;
