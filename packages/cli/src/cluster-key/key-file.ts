@@ -2,6 +2,7 @@ import { existsSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 
 import type { Authority, ClusterKey } from "@quorate/wire/pki";
+import { persistFile } from "@quorate/wire/files";
 import * as pki from "@quorate/wire/pki";
 
 import type { Target } from "../cluster/target.ts";
@@ -86,7 +87,10 @@ export function replaceKeyFile({ path, key }: KeyFile, newKey: ClusterKey): void
   // Overwriting the CA file in place keeps its permissions.
   const caPath = caPathOf(path);
   if (existsSync(caPath)) {
-    withFileErrors(caPath, "written", () => writeFileSync(caPath, newKey.ca.join("")));
+    withFileErrors(caPath, "written", () => {
+      writeFileSync(caPath, newKey.ca.join(""));
+      persistFile(caPath);
+    });
   }
   withFileErrors(path, "written", () =>
     pki.writeSecretFile(path, pki.serializeClusterKey(newKey), "replace"),

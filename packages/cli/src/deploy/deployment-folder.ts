@@ -2,6 +2,7 @@ import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, statSync } from
 import { dirname, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 
+import { persistFile } from "@quorate/wire/files";
 import {
   ClusterKeyError,
   createClusterKey,
@@ -198,6 +199,7 @@ export class DeploymentFolder {
       if (existingText !== null && makesBackup) replaceFile(`${path}.old`, existingText);
       replaceFile(path, text);
       chmodSync(path, 0o644);
+      persistFile(path);
     });
     return { path: name, outcome: existingText === null ? "created" : "replaced" };
   }

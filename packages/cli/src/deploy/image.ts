@@ -1,17 +1,9 @@
 import { execFile, type ExecFileException } from "node:child_process";
-import {
-  copyFileSync,
-  existsSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-} from "node:fs";
+import { copyFileSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 
-import { packageRoot } from "@quorate/wire/files";
+import { packageRoot, persistFile } from "@quorate/wire/files";
 
 import { withFileErrors } from "../shell/file-failure.ts";
 import { throwIfInterrupted } from "../process/interrupts.ts";
@@ -78,9 +70,9 @@ export async function packThisPackage(folder: string): Promise<void> {
       !readFileSync(target).equals(readFileSync(join(tempFolder, tarballName)));
     if (replacesDifferentTarball) {
       copyFileSync(target, join(tempFolder, "old"));
-      renameSync(join(tempFolder, "old"), `${target}.old`);
+      persistFile(`${target}.old`, join(tempFolder, "old"));
     }
-    renameSync(join(tempFolder, tarballName), target);
+    persistFile(target, join(tempFolder, tarballName));
   } catch (error) {
     throwIfInterrupted((error as ExecFileException).signal);
     throw new CommandError("failed", `${target} cannot be written; the other files are complete`, {

@@ -1,12 +1,13 @@
-import { closeSync, fstatSync, fsyncSync, writeFileSync } from "node:fs";
+import { closeSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { TracePage } from "@quorate/wire";
+import { persistFile } from "@quorate/wire/files";
 import { type QuorateClient, RequestError } from "@quorate/client/lib";
 
 import type { DashInput } from "../dash-state/store.ts";
 import { nowMs, openStreams } from "../dash-state/stream.ts";
 import { toFsPath } from "../input/input-file.ts";
-import { fileFailure, withFileErrors } from "../shell/file-failure.ts";
+import { fileFailure, withFileErrors, withFileErrorsOrNull } from "../shell/file-failure.ts";
 import { openPrivateFile } from "../shell/private-file.ts";
 import { RECORDING_VERSION } from "./recording-file.ts";
 
@@ -78,9 +79,8 @@ export class Recorder {
     streams.stop();
     await Promise.all(tracePollers.values());
     this.#writeFailure.signal.throwIfAborted();
-    if (fstatSync(this.#fd).isFile()) {
-      withFileErrors(this.#path, "written", () => fsyncSync(this.#fd));
-    }
+    // The file may have been moved or deleted during a long recording.
+    withFileErrorsOrNull(this.#path, "written", () => persistFile(toFsPath(this.#path)));
   }
 
   [Symbol.dispose](): void {

@@ -8,6 +8,8 @@ import {
   writeFileSync,
 } from "node:fs";
 
+import { persistFile } from "@quorate/wire/files";
+
 /** For files that hold stored values: only the owner reads and writes them. */
 export const PRIVATE_MODE = 0o600;
 
@@ -32,6 +34,7 @@ export function openPrivateFile(path: string | Buffer): number {
   }
 }
 
+/** The file is durable on return. */
 export function writePrivateFile(path: string | Buffer, text: string): void {
   const descriptor = openPrivateFile(path);
   try {
@@ -39,6 +42,7 @@ export function writePrivateFile(path: string | Buffer, text: string): void {
   } finally {
     closeSync(descriptor);
   }
+  persistFile(path);
 }
 
 /**

@@ -10,6 +10,7 @@ import {
 } from "node:fs/promises";
 import { dirname, isAbsolute } from "node:path";
 
+import { persistFile } from "@quorate/wire/files";
 import { textOfBytes } from "@quorate/wire/text";
 
 import { CommandError } from "../shell/errors.ts";
@@ -99,12 +100,13 @@ export class ExportFile implements ExportSink {
     await withExportErrors(this.#finalPath, () => this.#handle.appendFile(text));
   }
 
-  /** Syncs the file and gives it its final name. */
+  /** Gives the file its final name. It is durable on return. */
   async complete(): Promise<void> {
     await withExportErrors(this.#finalPath, async () => {
-      if (this.#partialPath === null) return;
-      await this.#handle.sync();
-      await rename(toFsPath(this.#partialPath), toFsPath(this.#finalPath));
+      const partial = this.#partialPath === null ? null : toFsPath(this.#partialPath);
+      // A long sync must not block Ctrl-C.
+      if (partial !== null) await this.#handle.sync();
+      persistFile(toFsPath(this.#finalPath), partial);
     });
   }
 

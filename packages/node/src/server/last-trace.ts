@@ -1,6 +1,7 @@
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { persistFile } from "@quorate/wire/files";
 import type { QuorateServer } from "./server.ts";
 
 /**
@@ -17,6 +18,7 @@ export function saveLastTrace(server: Pick<QuorateServer, "trace">): string | nu
     rmSync(path, { force: true });
     // "wx" never follows a symlink that another user has planted.
     writeFileSync(path, lines, { flag: "wx", mode: 0o600 });
+    persistFile(path);
     return path;
   } catch {
     return null;

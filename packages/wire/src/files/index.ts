@@ -1,2 +1,3 @@
 export { makeDurableFolder, makeFolder, syncFolder, syncFolderAsync } from "./folders.ts";
 export { manualLine, packageRoot } from "./installation.ts";
+export { persistFile } from "./persist-file.ts";

@@ -1,7 +1,6 @@
 import { randomBytes } from "node:crypto";
 import * as fs from "node:fs";
-import { dirname } from "node:path";
-import { syncFolder } from "../files/index.ts";
+import { persistFile } from "../files/index.ts";
 
 /**
  * Writes a file that only its owner can read. After a crash it is complete or unchanged.
@@ -29,7 +28,7 @@ export function writeSecretFile(path: string, text: string, mode: "create" | "re
     fs.closeSync(descriptor);
     fs.rmSync(temporary, { force: true });
   }
-  syncFolder(dirname(target));
+  persistFile(target);
 }
 
 function moveUnlessExists(temporary: string, target: string): void {

@@ -3,6 +3,7 @@ import { copyFileSync, existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
 
+import { persistFile } from "@quorate/wire/files";
 import { RequestError } from "@quorate/client/lib";
 import { Option } from "commander";
 
@@ -17,6 +18,7 @@ import type { CommandLine } from "../../input/command-line.ts";
 import { durationArgument, wholeNumberArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
+import { withFileErrors } from "../../shell/file-failure.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { exitCodeOf } from "../../shell/exit-codes.ts";
 import { expandTilde } from "../../input/input-file.ts";
@@ -219,9 +221,16 @@ function removeEvidenceFolder(folder: string): void {
   if (basename(dirname(folder)) === "verify") removeIfEmpty(dirname(folder));
 }
 
+function persistHistory(path: string): void {
+  withFileErrors(path, "written", () => persistFile(path));
+}
+
 function copyNodeLogs(folder: string, { cluster }: Target): void {
   for (const { id, logPath } of cluster?.nodes() ?? []) {
-    if (existsSync(logPath)) copyFileSync(logPath, join(folder, `${id}.log`));
+    if (!existsSync(logPath)) continue;
+    const copy = join(folder, `${id}.log`);
+    copyFileSync(logPath, copy);
+    persistFile(copy);
   }
 }
 
@@ -301,6 +310,7 @@ async function verify(context: CommandContext, flags: VerifyFlags): Promise<numb
     if (keepsEvidence) copyNodeLogs(folder, selectedTarget);
     const { printer } = context;
     const keptHistoryPath = keepsEvidence || flags.history !== undefined ? historyPath : null;
+    if (keptHistoryPath !== null) persistHistory(keptHistoryPath);
     for (const text of verifyReportLines(report, printer.paint)) printer.line(text);
     if (keptHistoryPath !== null) printer.line(`history  ${keptHistoryPath}`);
     if (keepsEvidence && selectedTarget.cluster !== null) printer.line(`logs     ${folder}`);
@@ -318,6 +328,7 @@ async function verify(context: CommandContext, flags: VerifyFlags): Promise<numb
     // An unexpected error gives no verdict, but the history shows what led to it.
     keepsEvidence = !(error instanceof CommandError) && existsSync(historyPath);
     if (keepsEvidence) {
+      persistHistory(historyPath);
       copyNodeLogs(folder, selectedTarget);
       context.printer.note(`history and logs: ${folder}`);
     }

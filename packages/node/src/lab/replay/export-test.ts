@@ -1,8 +1,9 @@
-import { createWriteStream, renameSync, rmSync, writeFileSync } from "node:fs";
+import { createWriteStream, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { basename, resolve } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
+import { persistFile } from "@quorate/wire/files";
 import { readTraces } from "./trace-file.ts";
 import { type ReplayResult, TraceReplay } from "./trace-replay.ts";
 
@@ -28,8 +29,8 @@ export async function exportTest(
   // Keep any existing trace file until the new one is complete.
   const tempPath = `${tracePath}.${process.pid}.part`;
   try {
-    await pipeline(lines, createGzip(), createWriteStream(tempPath, { flush: true, mode: 0o600 }));
-    renameSync(tempPath, tracePath);
+    await pipeline(lines, createGzip(), createWriteStream(tempPath, { mode: 0o600 }));
+    persistFile(tracePath, tempPath);
   } finally {
     rmSync(tempPath, { force: true });
   }
@@ -37,6 +38,7 @@ export async function exportTest(
     testPath,
     generateTest(replay.result, importSpecifierFor(testPath), basename(tracePath)),
   );
+  persistFile(testPath);
   return replay.result;
 }
 
