@@ -1,4 +1,4 @@
-import { type QuorateClient, RequestError } from "@quorate/client/lib";
+import type { QuorateClient } from "@quorate/client/lib";
 import { connect } from "../connection/connect.ts";
 import { LiveTraces } from "./live/live-traces.ts";
 import { LiveEpisodes } from "./slow-motion/live-episodes.ts";
@@ -13,11 +13,7 @@ import { lookUp, LookupClientProvider } from "./controls/lookups.ts";
 import type { ClusterSubscriber } from "../cluster/observation/cluster-subscriber.ts";
 import { nowMs, openStreams, createStreamClient } from "../dash-state/stream.ts";
 import type { StatusMessage } from "./controls/ui-state.ts";
-import { compactLatency } from "./text/format.ts";
-import { scaleIfSlow } from "../connection/connection-settings.ts";
-
-/** The timeout for a write that the user enters at the dashboard's prompt. */
-const WRITE_TIMEOUT_MS = 5_000;
+import { writeKey } from "./controls/write-key.ts";
 
 /** Interval at which the screen's clock advances, even if no node sends anything. */
 const CLOCK_INTERVAL_MS = 250;
@@ -153,8 +149,12 @@ export class DashRuntime {
    * entries, which would delay the write and push the write's own entry off the screen.
    */
   async #write(key: string, value: string): Promise<StatusMessage> {
+    const context = {
+      signal: this.#closeController.signal,
+      currentView: () => this.dashboard.model().view,
+    };
     if (!this.#traces.isPolling) {
-      return await writeKey(this.#clusterClient.get(), key, value, this.#closeController.signal);
+      return await writeKey(this.#clusterClient.get(), key, value, context);
     }
     const endpoints = [...this.#clusterClient.endpoints];
     await using client = connect({
@@ -163,7 +163,7 @@ export class DashRuntime {
       sessions: false,
       isInteractive: true,
     });
-    return await writeKey(client, key, value, this.#closeController.signal);
+    return await writeKey(client, key, value, context);
   }
 
   #animate(frameMs: number): void {
@@ -234,37 +234,4 @@ export class DashRuntime {
       this.dashboard.setLookups(pageData);
     }
   }
-}
-
-/** Writes one key and describes the outcome. Never rejects. */
-async function writeKey(
-  client: QuorateClient,
-  key: string,
-  value: string,
-  signal: AbortSignal,
-): Promise<StatusMessage> {
-  const startedAt = performance.now();
-  try {
-    const { revision, index, term } = await client.put(key, value, {
-      timeoutMs: scaleIfSlow(WRITE_TIMEOUT_MS),
-      signal,
-    });
-    const took = `${compactLatency(performance.now() - startedAt)} ms`;
-    const logPosition = `revision ${revision}, entry ${index} of term ${term}`;
-    return { severity: "good", text: `wrote ${key} (${logPosition}, ${took})` };
-  } catch (error) {
-    return writeFailureMessage(key, error);
-  }
-}
-
-function writeFailureMessage(key: string, error: unknown): StatusMessage {
-  const why = error instanceof Error ? error.message : String(error);
-  if (error instanceof RequestError && error.outcome === "unknown") {
-    const text = `outcome unknown, ${key} may still be written: ${why}`;
-    return { severity: "warning", text };
-  }
-  if (error instanceof RequestError && error.code === "proposalDropped") {
-    return { severity: "bad", text: `${key} was not written: a later leader overwrote its entry` };
-  }
-  return { severity: "bad", text: `${key} was not written: ${why}` };
 }

@@ -1,8 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { RequestError } from "@quorate/client/lib";
 import { countUncachedEntries } from "../../src/dash-state/recent-entries.ts";
+import { writeFailureMessage } from "../../src/dash/controls/write-key.ts";
+import { sceneEntry } from "../../src/dash/diagram/scene-entry.ts";
 import { frameLines } from "../../src/dash/screens/frame.ts";
 import { createPaint } from "../../src/dash/text/paint.ts";
+import { statusLine } from "../../src/dash/widgets/footer.ts";
+import { leaderTimeline } from "../../src/dash/widgets/leader-band.ts";
 import { afterFailover, driven } from "./driven.ts";
 import { SITUATIONS } from "./situations.ts";
 import { eventOf, statusOf } from "./synthetic.ts";
@@ -27,9 +32,56 @@ test("dashboard: a put entry is highlighted and stays visible among dimmed inter
     const text = frameLines(press(), size, { colours: "256", ascii: false }).join("\n");
     assert.ok(text.includes(paint.tone("dim", "7│7│")));
     if (size.columns >= 120) assert.ok(text.includes(paint.term(7, "7 put", "solid")));
-    assert.ok(text.includes(paint.tone("bold", " entry 1044  put")));
-    assert.ok(text.includes(paint.tone("dim", " entry 1047  noop")));
+    assert.ok(text.includes(paint.tone("bold", " entry 1044         put")));
+    assert.ok(text.includes(paint.tone("dim", " entries 1045–1047  bookkeeping")));
   }
+});
+
+test("dashboard: a box keeps the end of a long key, and the first operation of several", () => {
+  const stored = { index: 1, term: 1, isCommitted: true, isApplied: true };
+  for (const [text, label] of [
+    ["put x=1", "x=1"],
+    ["put temperature=", "temperature="],
+    ["put greeting=hello, put down", "greeting=he…"],
+    ["put quorate-demo-load/71…8812/07=123", "…/07=123"],
+    ["put users/1/name=Alice", "…/1/name=Al…"],
+    ["del order-00000123", "del …00000123"],
+    ["txn: put x=1", "txn x=1"],
+    ["3 operations: put x=1, del y, txn: put z=2", "x=1 +2"],
+    ["revoke lease 12", "revoke leas…"],
+  ] as const) {
+    const entry = { index: 1, term: 1, kind: "put", text };
+    assert.equal(sceneEntry(stored, () => entry).commandText, label);
+  }
+});
+
+test("dashboard: the mark of a time without a leader does not touch the next leader's name", () => {
+  const { cluster, press } = afterFailover();
+  for (let seconds = 0; seconds < 6; seconds += 1) {
+    const strip = leaderTimeline(press().view, 74, createPaint("none"));
+    assert.match(strip, /✗━/u);
+    cluster.report(cluster.ids.filter((id) => id !== "n2"));
+    cluster.pass(1000);
+  }
+  assert.match(leaderTimeline(press().view, 74, createPaint("none")), /✗━━ n4 term 8/u);
+});
+
+test("dashboard: a write that fails without a majority says so within 80 columns", () => {
+  const { view, ui } = driven().press();
+  const report = { ...view.report, upVoterCount: 1, voterCount: 3, quorum: 2 };
+  const lineFor = (error: RequestError, health: typeof view.health): string => {
+    const message = writeFailureMessage("k".repeat(50), error, { ...view, report, health });
+    return statusLine({ ...ui, message }, 80, createPaint("none"));
+  };
+  const details = { message: "the details" };
+  for (const outcome of ["notApplied", "unknown"] as const) {
+    const error = new RequestError("timeout", outcome, details);
+    assert.match(lineFor(error, "noQuorum"), /written: no majority, 1\/3 up$/u);
+    assert.match(lineFor(error, "noLeader"), /written: there is no leader$/u);
+    assert.match(lineFor(error, "healthy"), /written: the details/u);
+  }
+  const refusal = new RequestError("tooLarge", "notApplied", details);
+  assert.match(lineFor(refusal, "noQuorum"), /written: the details/u);
 });
 
 test("dashboard: fetches only log entries that are new or were overwritten", () => {

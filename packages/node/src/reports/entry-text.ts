@@ -1,4 +1,4 @@
-import type { AccessChange, DescribedEntry, LogEntry, Operation } from "@quorate/wire";
+import type { AccessChange, DescribedEntry, LogEntry, Operation, Transaction } from "@quorate/wire";
 import { decodeConfiguration, describeTypedCall } from "@quorate/wire";
 import { startOfText, visibleStart } from "@quorate/wire/text";
 import { decodeCommand } from "../kv/commands/command-codec.ts";
@@ -104,10 +104,29 @@ function operationsText(steps: readonly (BatchableChange | Operation)[]): string
 }
 
 function operationText(step: BatchableChange | Operation): string {
-  if ("transaction" in step) return `txn: ${operationsText(step.transaction.success)}`;
+  if ("transaction" in step) return transactionText(step.transaction);
   if (step.kind === "txn") return "txn";
-  if (step.kind === "put") return `put ${preview(step.key)}=${preview(step.value)}`;
-  return `${step.kind === "range" ? "get" : "del"} ${preview(step.key)}`;
+  if (step.kind === "put") return `put ${keyPreview(step.key)}=${preview(step.value)}`;
+  return `${step.kind === "range" ? "get" : "del"} ${keyPreview(step.key)}`;
+}
+
+/**
+ * A transaction with one write is described as that write, because a client sends even a put with
+ * a lease as a transaction. It keeps the prefix if a condition may prevent the write.
+ */
+function transactionText({ compare, success }: Transaction): string {
+  const writes = success.filter(({ kind }) => kind !== "range");
+  if (writes.length !== 1) return `txn: ${operationsText(success)}`;
+  return `${compare.length === 0 ? "" : "txn: "}${operationsText(writes)}`;
+}
+
+/** A long key loses its middle, because related keys share their start and differ at their end. */
+function keyPreview(key: Uint8Array): string {
+  if (key.length <= PREVIEW_MAX_BYTES) return preview(key);
+  const halfBytes = PREVIEW_MAX_BYTES / 2;
+  const end = key.subarray(-halfBytes);
+  const characterStart = end.findIndex((byte) => (byte & 0xc0) !== 0x80);
+  return visibleStart(key, halfBytes) + preview(end.subarray(Math.max(0, characterStart)));
 }
 
 function preview(bytes: Uint8Array): string {

@@ -177,6 +177,22 @@ test("batched transactions: a batch is split across log entries to limit the num
   assert.deepEqual(leader.sizes, [2, 2, 1]);
 });
 
+test("describeEntry: a transaction with one write reads as that write, with the end of its key", () => {
+  const textOf = (...steps: Parameters<typeof unconditional>): string => {
+    const leader = new Leader();
+    leader.write([txn(unconditional(...steps))]);
+    const data = leader.entries[0] ?? new Uint8Array(0);
+    return describeEntry({ index: 1, term: 1, kind: "command", data }).text;
+  };
+  const write = (key: string) => put(bytes(key), bytes("1"));
+  assert.equal(textOf(rangeAt("a", 0), write("a")), "put a=1");
+  assert.equal(textOf(write("a"), write("b")), "txn: 2 operations: put a=1, put b=1");
+  assert.equal(
+    textOf(write(`${"é".repeat(30)}/07`)),
+    `put ${"é".repeat(10)}…${"é".repeat(8)}/07=1`,
+  );
+});
+
 test("batched transactions: a transaction's writes are reported by both describeEntry and describeMissingWrite", () => {
   const leader = new Leader();
   leader.write([plainPut("a"), txn(create("b"))]);

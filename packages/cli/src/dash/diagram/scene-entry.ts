@@ -1,9 +1,15 @@
 import type { DescribedEntry } from "@quorate/wire";
 import { isBookkeeping } from "../../dash-state/recent-entries.ts";
-import { printable, truncate } from "../text/format.ts";
+import { printable, truncate, truncateStart, widthOf } from "../text/format.ts";
 import type { SceneEntry } from "./scene.ts";
 
 const LABEL_MAX_COLUMNS = 12;
+/** Leaves room for the start of a value. */
+const KEY_MAX_COLUMNS = 9;
+
+/** Matches the text of an entry with one operation on a key, or with a list of them. */
+const OPERATIONS_PATTERN =
+  /^(?<txn>txn: )?(?:(?<count>\d+) operations: (?:txn: )?)?(?<verb>put|del|get) (?<rest>.*)/u;
 
 /**
  * Caches each entry's label, truncated to fit. Measuring text is slow, and every frame draws the
@@ -58,10 +64,27 @@ export function sceneEntry(stored: StoredEntry, entryAt: EntryLookup): SceneEntr
     return { ...unlabelledEntry, kind };
   }
   if (isBookkeeping(entry)) return unlabelledEntry;
-  const commandText =
-    LABEL_CACHE.get(entry) ?? truncate(printable(text.replace(/^put /u, "")), LABEL_MAX_COLUMNS);
+  const commandText = LABEL_CACHE.get(entry) ?? commandLabel(printable(text));
   LABEL_CACHE.set(entry, commandText);
   return { ...unlabelledEntry, commandText };
+}
+
+/** Shortens an entry's text for a box: `x=1`, `…/07=12`, or `x=1 +2` for three operations. */
+function commandLabel(text: string): string {
+  const { txn, count, verb, rest } = OPERATIONS_PATTERN.exec(text)?.groups ?? {};
+  if (rest === undefined) return truncate(text, LABEL_MAX_COLUMNS);
+  const first = count === undefined ? rest : rest.replace(/, (?:put|del|get|txn)\b.*/u, "");
+  const [key = ""] = first.split("=", 1);
+  // Related keys share their start, so keep the end, from a slash on if there is one.
+  const keyEnd = truncateStart(key, KEY_MAX_COLUMNS).replace(/^…[^/]*(?=\/.)/u, "…");
+  return [
+    ...(txn === undefined ? [] : ["txn"]),
+    ...(verb === "put" ? [] : [verb]),
+    widthOf(first) <= LABEL_MAX_COLUMNS
+      ? first
+      : truncate(keyEnd + first.slice(key.length), LABEL_MAX_COLUMNS),
+    ...(count === undefined ? [] : [`+${Number(count) - 1}`]),
+  ].join(" ");
 }
 
 function followsJointConfiguration(stored: StoredEntry, entryAt: EntryLookup): boolean {

@@ -203,7 +203,7 @@ function activityPanels(model: ScreenModel, size: ScreenSize, paint: Paint): rea
   const canStartLoad = !ui.isDemoLoadRunning && checkLoadAllowed(model) === null;
   const heading = {
     title: "Latest entries",
-    caption: "grey is bookkeeping",
+    caption: "page 2 lists them all",
     footer: canStartLoad ? paint.tone("dim", " w writes a key, l starts a load ") : "",
   };
   return panel(heading, size, paint, (inner) => latestEntries(view.logScale, inner, paint));

@@ -1,24 +1,48 @@
+import type { DescribedEntry } from "@quorate/wire";
 import { isBookkeeping } from "../../dash-state/recent-entries.ts";
 import type { LogScale } from "../../dash-state/select.ts";
 import type { Paint } from "../text/paint.ts";
 import { noteLine } from "./layout.ts";
 
+/** One entry, or consecutive bookkeeping entries from `firstIndex` to `last`. */
+interface Run {
+  readonly firstIndex: number;
+  readonly last: DescribedEntry;
+}
+
 /**
- * Renders the newest log entries, one per row. The cluster's internal bookkeeping entries are
- * dimmed, and are the first to be left out if there are too few rows.
+ * Renders the newest log entries, one per row. Each run of the cluster's internal bookkeeping
+ * entries gets one dimmed row, and these are the first to be left out if there are too few rows.
  */
 export function latestEntries(
   { entries }: LogScale,
   { columns, rows }: { readonly columns: number; readonly rows: number },
   paint: Paint,
 ): readonly string[] {
-  const shown = [...entries.values()]
-    .toSorted((a, b) => Number(isBookkeeping(b)) - Number(isBookkeeping(a)))
+  const shown = foldBookkeeping(entries.values())
+    .toSorted((a, b) => Number(isBookkeeping(b.last)) - Number(isBookkeeping(a.last)))
     .slice(-rows)
-    .toSorted((a, b) => a.index - b.index);
-  const digits = String(shown.at(-1)?.index ?? 0).length;
-  return shown.map((entry) => {
-    const text = `entry ${String(entry.index).padStart(digits)}  ${entry.text}`;
-    return paint.tone(isBookkeeping(entry) ? "dim" : "bold", noteLine(text, columns));
+    .toSorted((a, b) => a.firstIndex - b.firstIndex);
+  const width = Math.max(...shown.map((run) => positionOf(run).length));
+  return shown.map((run) => {
+    const { firstIndex, last } = run;
+    const text = `${positionOf(run).padEnd(width)}  ${firstIndex === last.index ? last.text : "bookkeeping"}`;
+    return paint.tone(isBookkeeping(last) ? "dim" : "bold", noteLine(text, columns));
   });
+}
+
+function foldBookkeeping(entries: Iterable<DescribedEntry>): Run[] {
+  const runs: Run[] = [];
+  for (const entry of entries) {
+    const previous = runs.at(-1)?.last;
+    const extendsRun =
+      previous?.index === entry.index - 1 && isBookkeeping(previous) && isBookkeeping(entry);
+    const run = extendsRun ? runs.pop() : undefined;
+    runs.push({ firstIndex: run?.firstIndex ?? entry.index, last: entry });
+  }
+  return runs;
+}
+
+function positionOf({ firstIndex, last: { index } }: Run): string {
+  return firstIndex === index ? `entry ${index}` : `entries ${firstIndex}–${index}`;
 }

@@ -24,13 +24,15 @@ export function leaderTimeline(
   );
   let band = "";
   let usedColumns = 0;
-  for (const { atMs, id, term } of leaderPeriods.toReversed()) {
+  for (const [at, { atMs, id, term }] of [...leaderPeriods.entries()].toReversed()) {
     const width = Math.min(
       available - usedColumns,
       Math.max(1, Math.round((available * (nowMs - atMs)) / shownMs) - usedColumns),
     );
+    // Next to a name, a ✗ would say that this node is down.
+    const name = leaderPeriods[at - 1]?.id === null ? `━━ ${id}` : `${id}`;
     const label =
-      [`${id} term ${term} `, `${id} T${term} `, `${id}`].find(({ length }) => length <= width) ??
+      [`${name} term ${term} `, `${name} T${term} `, name].find(({ length }) => length <= width) ??
       "";
     band =
       (id === null
