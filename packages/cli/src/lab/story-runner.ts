@@ -102,6 +102,12 @@ export class StoryRunner extends LabCluster {
     this.#narration.write({ kind: "text", text });
   }
 
+  /** Says `text` in text mode, and shows it as the animation's caption. */
+  tell(text: string): Promise<void> {
+    this.say(text);
+    return this.caption(text);
+  }
+
   /** Draws `logViews`, then pauses for the reader. The default is every node's log as last fetched. */
   async showLogs(
     logViews: readonly NodeLogView[] = this.logViews,

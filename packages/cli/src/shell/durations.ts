@@ -49,3 +49,13 @@ export function formatDuration(durationMs: number): string {
   const minutes = Math.round(seconds / 60);
   return `${Math.floor(minutes / 60)} h ${minutes % 60} min`;
 }
+
+/** The staleness that a node reports for a read if it has not yet heard from a leader. */
+export const UNKNOWN_AGE_MS: number = Number.MAX_SAFE_INTEGER;
+
+/** Describes the age of a stale read, as part of a sentence. */
+export function describeAge(ageMs: number): string {
+  return ageMs === UNKNOWN_AGE_MS
+    ? "of unknown age: it has not heard from a leader"
+    : `up to ${formatDuration(ageMs)} old`;
+}

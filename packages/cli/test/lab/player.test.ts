@@ -6,8 +6,11 @@ import type { Interactive } from "../../src/dash/terminal/interactive.ts";
 import { paintedWidthOf } from "../../src/dash/text/format.ts";
 import { wrapWords } from "../../src/dash/text/sentences.ts";
 import { FilmEditor } from "../../src/lab/film/film-editor.ts";
+import { mainExchange } from "../../src/lab/film/main-exchange.ts";
+import { receiverRule } from "../../src/lab/film/receiver-rules.ts";
 import { addSimulation } from "../../src/lab/film/simulated-film.ts";
 import { COURSE, STORIES } from "../../src/lab/stories/index.ts";
+import { isMessageEvent } from "../../src/playback/trace-event.ts";
 import { assertWellEdited } from "./well-edited.ts";
 
 const DAY_MS = 86_400_000;
@@ -244,6 +247,71 @@ test("Raft demo: a large terminal shows Figure 2's arguments, state, rule and re
     }
   }
   assert.doesNotMatch(screensOf(figure8, 80, 24).join(), /Figure 2/u);
+});
+
+test("Raft demo: the rule for a heartbeat names a higher term, and the minimum that limits commitIndex", () => {
+  const events = [...figure8.recording.traceTailer.eventsByNode.values()].flat();
+  const receipt =
+    events.filter(isMessageEvent).find(({ fact }) => fact.message.type === "AppendEntries") ??
+    assert.fail();
+  const { message } = receipt.fact;
+  assert.ok(message.type === "AppendEntries");
+  const heartbeat = {
+    ...message,
+    term: 3,
+    prevLogIndex: 2,
+    prevLogTerm: 2,
+    lastIndex: 2,
+    leaderCommit: 9,
+  };
+  const after = {
+    ...receipt.after,
+    role: "follower",
+    term: 3,
+    lastIndex: 4,
+    commitIndex: 2,
+  } as const;
+  const ruleAt = (state: Partial<typeof receipt.before>): string => {
+    const fact = { ...receipt.fact, kind: "receive", message: heartbeat } as const;
+    return (
+      receiverRule({ ...receipt, fact, before: { ...after, ...state }, after }, undefined)?.text ??
+      ""
+    );
+  };
+  assert.match(
+    ruleAt({ role: "leader", term: 2, commitIndex: 1 }),
+    /^Higher term 3: adopt it and step down.*5\. Set commitIndex to min\(.*\) = 2\.$/u,
+  );
+  assert.match(ruleAt({ term: 2, lastIndex: 1 }), /^Higher term 3: adopt it \(.*2\. Refuse/u);
+  assert.match(ruleAt({ role: "candidate" }), /^This term has a leader/u);
+  assert.match(ruleAt({}), /^2\. The log matches\. 5\. min\(.*\) = 2 commits no more\.$/u);
+});
+
+test("Raft demo: a step that says that a follower stores a write shows the message with that write", () => {
+  const { traceTailer } = figure8.recording;
+  const events = [...traceTailer.eventsByNode.values()].flat();
+  const follower = events.filter(({ nodeId }) => nodeId === "n3");
+  const persisted = follower.filter(({ fact }) => fact.kind === "persisted").slice(-1);
+  const replies = events.filter(
+    ({ nodeId, fact }) =>
+      nodeId === "n1" && fact.kind === "receive" && fact.message.type === "AppendEntriesReply",
+  );
+  const [pending, committed] = ["n1 waits", "a majority has it, so n1 commits it"].map((end) =>
+    mainExchange([...replies, ...persisted], `n3 stores it; ${end}.`, traceTailer),
+  );
+  assert.match(pending?.heading ?? "", /^n3 receives AppendEntries from/u);
+  assert.match(pending?.rows.join() ?? "", /entries=\[\d.*Append entr/u);
+  assert.match(committed?.heading ?? "", /^n1 receives AppendEntries reply/u);
+});
+
+test("Raft demo menu: names the smallest terminals that show the panel of Figure 2", () => {
+  const sizes = [...screenOf(new CourseMenu(COURSE, 0)).matchAll(/(\d+)x(\d+)/gu)];
+  assert.equal(sizes.length, 2);
+  const hasPanel = (columns: number, rows: number): boolean =>
+    screensOf(figure8, columns, rows).join().includes("Figure 2");
+  for (const [columns = 0, rows = 0] of sizes.map((match) => match.slice(1).map(Number))) {
+    assert.deepEqual([hasPanel(columns, rows), hasPanel(columns, rows - 1)], [true, false]);
+  }
 });
 
 for (const [name, failing] of [

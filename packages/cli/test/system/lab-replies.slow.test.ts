@@ -7,12 +7,16 @@ import { FilmEditor } from "../../src/lab/film/film-editor.ts";
 import { RecordingStoryRunner } from "../../src/lab/film/recording-story-runner.ts";
 import { STORIES } from "../../src/lab/stories/index.ts";
 
-async function scenesOf(name: string, signal: AbortSignal): Promise<Scene[]> {
+async function filmOf(name: string, signal: AbortSignal): Promise<FilmEditor> {
   const story = STORIES.find((one) => one.name === name) ?? assert.fail(name);
   await using daemons = await Daemons.reserve();
   const film = new FilmEditor(name, story.question);
   await new RecordingStoryRunner(daemons, film, signal).run(story);
-  return film.steps.map(({ frameAt }) => frameAt(1).scene);
+  return film;
+}
+
+function scenesOf({ steps }: FilmEditor): Scene[] {
+  return steps.map(({ frameAt }) => frameAt(1).scene);
 }
 
 function arrowsTo(receiver: string | null, scenes: readonly Scene[]): string[] {
@@ -21,23 +25,41 @@ function arrowsTo(receiver: string | null, scenes: readonly Scene[]): string[] {
 }
 
 test("lab: the crashed leader's reply is drawn as lost, and the reply to the retry is not", async (t) => {
-  assert.deepEqual(arrowsTo(null, await scenesOf("leader-crash-6", t.signal)), [
+  assert.deepEqual(arrowsTo(null, scenesOf(await filmOf("leader-crash-6", t.signal))), [
     "n1 lost (reply)",
     "n2 granted (reply ready)",
   ]);
 });
 
-test("lab: a client's refusal, stale read and redirect are drawn", async (t) => {
-  assert.deepEqual(arrowsTo(null, await scenesOf("minority", t.signal)), [
-    "n1 refused (refused: no leader)",
-    "n1 granted (x=1, may be old)",
-    "n2 granted (redirect: ask n1)",
-    "n1 granted (reply ready)",
-  ]);
+test("lab: a client's refusal, stale read with its age, redirect and write position are shown", async (t) => {
+  const film = await filmOf("minority", t.signal);
+  assert.deepEqual(
+    arrowsTo(null, scenesOf(film)).map((arrow) => arrow.replace(/up to \d.* old/u, "AGE")),
+    [
+      "n1 refused (refused: no leader)",
+      "n1 granted (x=1, AGE)",
+      "n2 granted (redirect: ask n1)",
+      "n1 granted (reply ready)",
+    ],
+  );
+  assert.match(
+    film.steps.map(({ sentence }) => sentence).join(),
+    /term \d, index \d+, revision 2/u,
+  );
+});
+
+test("lab: figure-7 shows a repeated AppendEntries, and says where Quorate differs from Figure 2", async (t) => {
+  const { steps } = await filmOf("figure-7", t.signal);
+  const receipts = steps.filter(({ exchange }) => exchange?.heading.startsWith("n2 receives"));
+  assert.match(receipts.map(({ exchange }) => exchange?.rows).join(), /already has entries 10 to/u);
+  assert.match(
+    steps.map(({ sentence }) => sentence).join(),
+    /advances nextIndex.*stores commitIndex/u,
+  );
 });
 
 test("lab: a removed node is refused its pre-votes, and is never drawn as a learner", async (t) => {
-  const scenes = await scenesOf("removed-server", t.signal);
+  const scenes = scenesOf(await filmOf("removed-server", t.signal));
   assert.ok(arrowsTo("n4", scenes).includes("n2 refused (pre-vote refused)"));
   assert.deepEqual(
     [...new Set(scenes.map(({ nodes }) => nodes[3]?.membership))],

@@ -13,7 +13,7 @@ import { InvalidArgumentError, Option } from "commander";
 
 import { type CommandLine, durationArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
-import { formatDuration } from "../../shell/durations.ts";
+import { describeAge, UNKNOWN_AGE_MS } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { jsonBytes, jsonCount, jsonDocumentChunks } from "../../output/json.ts";
 import { hexText, RecordPrinter } from "../../keys/record-printer.ts";
@@ -42,16 +42,6 @@ Examples:
 For a single key, only the value is printed, and a missing key exits with code 3. For a range,
 --keys-only or --count-only, the output matches etcdctl's, and an empty result is a success.
 `;
-
-/** The staleness that a node reports for a read if it has not yet heard from a leader. */
-const UNKNOWN_AGE_MS: number = Number.MAX_SAFE_INTEGER;
-
-/** Describes the age of a stale read, as part of a sentence. */
-function describeAge(ageMs: number): string {
-  return ageMs === UNKNOWN_AGE_MS
-    ? "of unknown age: it has not heard from a leader"
-    : `up to ${formatDuration(ageMs)} old`;
-}
 
 interface GetFlags extends RangeFlags, SelectFlags {
   readonly maxStaleness?: number;

@@ -4,6 +4,7 @@ import type { ScreenSize } from "../screens/model.ts";
 import { truncate } from "../text/format.ts";
 import type { Paint } from "../text/paint.ts";
 import { Page } from "./page.ts";
+import { PANEL_TERMINAL_SIZES } from "./step-lines.ts";
 
 interface StorySummary {
   readonly name: string;
@@ -58,7 +59,7 @@ export class CourseMenu<Story extends StorySummary> extends Page<Story> {
         lines.push(paint.tone(isSelected ? "accent" : "plain", truncate(text, columns)));
       }
     }
-    const visibleCount = Math.max(1, rows - 3);
+    const visibleCount = Math.max(1, rows - 4);
     const firstVisibleRow = Math.max(
       0,
       Math.min(selectedRow - Math.floor(visibleCount / 2), lines.length - visibleCount),
@@ -66,8 +67,10 @@ export class CourseMenu<Story extends StorySummary> extends Page<Story> {
     const scrollHint = (text: string, hasMore: boolean): string =>
       hasMore ? paint.tone("dim", truncate(text, columns)) : "";
     const title = ` A course in Raft: ${this.#stories.length} stories, each of which answers one question`;
+    const sizeHint = ` The panel with the rules of Figure 2 needs a terminal of ${PANEL_TERMINAL_SIZES}.`;
     return [
       paint.tone("accent", truncate(title, columns)),
+      paint.tone("dim", truncate(sizeHint, columns)),
       scrollHint("   ↑ more", firstVisibleRow > 0),
       ...lines.slice(firstVisibleRow, firstVisibleRow + visibleCount),
       scrollHint("   ↓ more", firstVisibleRow + visibleCount < lines.length),

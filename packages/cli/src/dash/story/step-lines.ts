@@ -10,6 +10,9 @@ import { propertiesPanel } from "./properties-panel.ts";
 /** The main message gets its panel only if this much remains, enough for five nodes and their logs. */
 const SCENE_MIN_SIZE: ScreenSize = { columns: 80, rows: 25 };
 
+/** The smallest terminals on which a step has that panel. */
+export const PANEL_TERMINAL_SIZES = "120x37 or 80x42";
+
 /** Lays out what is below a step's caption: the scene, and the step's panel. */
 export function stepLines(
   { exchange, violations }: FilmStep,

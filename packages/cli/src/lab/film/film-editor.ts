@@ -162,7 +162,7 @@ export class FilmEditor implements Film {
       caption: this.#caption,
       sentence: `${newText} ${frame.sentence}`.trim(),
       isSimulated,
-      exchange: mainExchange(events, frame.sentence, this.recording.traceTailer.eventsByNode),
+      exchange: mainExchange(events, frame.sentence, this.recording.traceTailer),
       violations: null,
       frameAt: (progress) => ({ ...frameAt(progress), needsLogs }),
     });

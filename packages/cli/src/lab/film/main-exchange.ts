@@ -1,4 +1,6 @@
 import type { Exchange } from "../../dash/story/exchange-panel.ts";
+import type { TraceTailer } from "../../dash/live/trace-tailer.ts";
+import { isBookkeeping } from "../../dash-state/recent-entries.ts";
 import type { EventsByNode } from "../../playback/causal-order.ts";
 import {
   isMessageEvent,
@@ -30,15 +32,25 @@ const PAPER_FIELDS: Readonly<Partial<Record<Message["type"], readonly string[]>>
   InstallSnapshot: ["leaderId", "lastIncludedIndex", "lastIncludedTerm", "offset", "done"],
 };
 
+/** Matches a sentence in which a follower stores a write, unless its point is the commit. */
+const STORES_PENDING_WRITE = /(\S+) stores? it;(?!.* commits it)/u;
+
 /**
  * Describes the message that decides most in a step, preferably one between nodes that the step's
- * `sentence` names. `traces` supplies the reply to it.
+ * `sentence` names. `tailer` supplies the reply to it.
  */
 export function mainExchange(
   events: readonly TraceEvent[],
   sentence: string,
-  traces: EventsByNode,
+  tailer: TraceTailer,
 ): Exchange | null {
+  const traces = tailer.eventsByNode;
+  const storingId = STORES_PENDING_WRITE.exec(sentence)?.[1];
+  const receipt = receiptOfWrite(
+    events.findLast(({ nodeId }) => nodeId === storingId),
+    tailer,
+  );
+  if (receipt !== undefined) return describe(receipt, traces);
   const words = new Set(sentence.split(/\W+/u));
   const exchanges = events.filter(isMessageEvent).flatMap((event) => {
     const exchange = describe(event, traces);
@@ -48,6 +60,29 @@ export function mainExchange(
   });
   const byRank = exchanges.toSorted((a, b) => b.rank - a.rank);
   return byRank.toSorted((a, b) => b.namedCount - a.namedCount)[0] ?? null;
+}
+
+/**
+ * The AppendEntries that brought a follower its latest write, as of its event `until`. It may have
+ * arrived in an earlier step than the one in which the write reaches the disk.
+ */
+function receiptOfWrite(
+  until: TraceEvent | undefined,
+  { eventsByNode, entryAt }: TraceTailer,
+): MessageEvent | undefined {
+  if (until === undefined) return undefined;
+  const trace = eventsByNode.get(until.nodeId) ?? [];
+  return trace
+    .slice(0, trace.indexOf(until) + 1)
+    .filter(isMessageEvent)
+    .findLast(({ nodeId, fact, detail, detailBefore }) => {
+      if (fact.kind !== "receive" || fact.message.type !== "AppendEntries") return false;
+      return detail?.log.some(({ index, term }) => {
+        const entry = entryAt(index, term, nodeId);
+        const isNew = !detailBefore?.log.some((old) => old.index === index && old.term === term);
+        return isNew && entry !== undefined && !isBookkeeping(entry);
+      });
+    });
 }
 
 function describe(event: MessageEvent, traces: EventsByNode): RankedExchange | null {

@@ -19,8 +19,9 @@ export const RANK = {
   reply: 1,
   sent: 2,
   accepted: 3,
-  decisive: 4,
-  refused: 5,
+  stored: 4,
+  decisive: 5,
+  refused: 6,
 } as const;
 
 /** Null if the trace does not show how the node decided. */
@@ -31,19 +32,32 @@ export function receiverRule(receipt: Receipt, reply: MessageFact | undefined): 
   if (message.term < before.term) {
     return refused(`1. Refuse, because term ${message.term} < currentTerm ${before.term} (§5.1).`);
   }
-  if (message.type === "AppendEntries") return appendRule(receipt, message);
+  if (message.type === "AppendEntries") return withTermRule(receipt, appendRule(receipt, message));
   if (message.type === "InstallSnapshot") {
     const { lastIncludedIndex, lastIncludedTerm, offset, done } = message;
     const isCovered =
       lastIncludedIndex <= before.commitIndex ||
       termAt(receipt.detailBefore, lastIncludedIndex) === lastIncludedTerm;
-    if (isCovered) return accepted(`6. Keep the log, which covers entry ${lastIncludedIndex}.`);
     const next = done
       ? "5. Save the snapshot. 7. Discard the log. 8. Reset the state machine from the snapshot."
       : "4. Wait for more chunks.";
-    return { text: `3. Write the data at offset ${offset}. ${next}`, rank: RANK.decisive };
+    const rule = isCovered
+      ? accepted(`6. Keep the log, which covers entry ${lastIncludedIndex}.`)
+      : { text: `3. Write the data at offset ${offset}. ${next}`, rank: RANK.decisive };
+    return withTermRule(receipt, rule);
   }
   return voteRule(receipt, reply);
+}
+
+/** "Rules for Servers" apply to a leader's message before the receiver's numbered rules do. */
+function withTermRule({ before, after }: Receipt, { text, rank }: Rule): Rule {
+  const stepsDown = before.role === "leader" || before.role === "candidate";
+  if (after.term === before.term && !stepsDown) return { text, rank };
+  const termRule =
+    after.term > before.term
+      ? `Higher term ${after.term}: adopt it${stepsDown ? " and step down" : ""} (§5.1).`
+      : "This term has a leader: step down (§5.2).";
+  return { text: `${termRule} ${text}`, rank: Math.max(rank, RANK.decisive) };
 }
 
 function voteRule({ fact, before }: Receipt, reply: MessageFact | undefined): Rule | null {
@@ -66,7 +80,7 @@ function voteRule({ fact, before }: Receipt, reply: MessageFact | undefined): Ru
 
 function appendRule(receipt: Receipt, request: AppendEntriesSummary): Rule {
   const { before, after, detail, detailBefore } = receipt;
-  const { prevLogIndex, prevLogTerm, lastIndex } = request;
+  const { prevLogIndex, prevLogTerm, lastIndex, leaderCommit } = request;
   if (prevLogIndex > before.lastIndex) {
     return refused(
       `2. Refuse, because the log has no entry at prevLogIndex ${prevLogIndex} (§5.3).`,
@@ -83,15 +97,23 @@ function appendRule(receipt: Receipt, request: AppendEntriesSummary): Rule {
     ({ index, term }) => index > prevLogIndex && termAt(detailBefore, index) !== term,
   )?.index;
   const deletes = firstNew !== undefined && firstNew <= before.lastIndex;
+  const lastKnown = firstNew === undefined ? lastIndex : firstNew - 1;
+  const clauses = ["2. The log matches."];
+  if (deletes) clauses.push(`3. Entry ${firstNew} conflicts: delete from there on.`);
+  if (lastIndex > prevLogIndex) clauses.push("4.");
+  if (lastKnown > prevLogIndex) {
+    clauses.push(`It already has ${entriesText(prevLogIndex + 1, lastKnown)}: no second copy.`);
+  }
+  if (firstNew !== undefined) clauses.push(`Append ${entriesText(firstNew, lastIndex)}.`);
   const commits = after.commitIndex > before.commitIndex;
-  const clauses = ["2. The log matches at prevLogIndex."];
-  if (deletes) clauses.push(`3. Entry ${firstNew} conflicts: delete it and all that follow.`);
-  if (firstNew !== undefined) clauses.push(`4. Append ${entriesText(firstNew, lastIndex)}.`);
-  else if (lastIndex > prevLogIndex) clauses.push("4. It has these entries: a retry adds nothing.");
-  if (commits) clauses.push(`5. leaderCommit is higher: set commitIndex to ${after.commitIndex}.`);
+  if (leaderCommit > before.commitIndex) {
+    const minimum = `min(leaderCommit, last new entry) = ${Math.min(leaderCommit, lastIndex)}`;
+    clauses.push(commits ? `5. Set commitIndex to ${minimum}.` : `5. ${minimum} commits no more.`);
+  }
   const text = clauses.join(" ");
-  if (deletes || after.term > before.term) return { text, rank: RANK.decisive };
-  return { text, rank: clauses.length > 1 ? RANK.accepted : RANK.routine };
+  if (deletes) return { text, rank: RANK.decisive };
+  if (lastIndex > prevLogIndex) return { text, rank: RANK.stored };
+  return { text, rank: commits ? RANK.accepted : RANK.routine };
 }
 
 /** Figure 2 has these under "Rules for Servers". */

@@ -2,8 +2,9 @@
 import type { NodeId } from "@quorate/wire";
 import { RequestError } from "@quorate/client/lib";
 
+import { describeAge } from "../../shell/durations.ts";
 import type { StoryRunner } from "../story-runner.ts";
-import { outcomeOf, readX } from "./shared-steps.ts";
+import { outcomeOf } from "./shared-steps.ts";
 
 /** Sends a request to a node that knows no leader, and resolves with the request's outcome. */
 export async function askWithoutLeader(
@@ -28,12 +29,17 @@ export async function askWithoutLeader(
 
 export async function askForStaleX(lab: StoryRunner, id: NodeId): Promise<string | undefined> {
   await lab.showRequest(id, "stale read x");
-  const value = await readX(lab, id, "stale");
+  const { found, ageMs } = await lab
+    .client(id)
+    .get("x", { consistency: "stale", endpoint: lab.daemons.addressOf(id) });
+  const value = found?.text();
+  const sentence = `${id} answers from its own copy, without asking any other node: x=${value}, ${describeAge(ageMs)}.`;
+  lab.say(sentence);
   lab.showReply(id, {
-    label: `x=${value}, may be old`,
+    label: `x=${value}, ${describeAge(ageMs)}`,
     shortLabel: `x=${value}`,
     verdict: "granted",
-    sentence: `${id} answers from its own copy, without asking any other node. The value may be out of date.`,
+    sentence,
   });
   return value;
 }

@@ -1,5 +1,11 @@
-import type { Story } from "../story-runner.ts";
-import { checkSameState, UP_TO_DATE_DEFINITION, termAt, winElection } from "./shared-steps.ts";
+import type { Story, StoryRunner } from "../story-runner.ts";
+import {
+  checkSameState,
+  UP_TO_DATE_DEFINITION,
+  termAt,
+  untilStored,
+  winElection,
+} from "./shared-steps.ts";
 
 /** Parses a log that is written as one digit per entry. Each digit is that entry's term. */
 const parseTerms = (digits: string): number[] => Array.from(digits, Number);
@@ -13,6 +19,22 @@ const FOLLOWER_LOGS = [
   "1114444",
   "11122233333",
 ].map(parseTerms);
+
+/** n2 has stored n1's entries, but n1 has heard nothing of that (Raft §5.5). */
+async function repeatAfterCrash(lab: StoryRunner): Promise<void> {
+  const { lastLogIndex } = lab.node("n2");
+  await lab.tell(
+    `n2 has stored entries 10 to ${lastLogIndex}, but its replies were lost. Now it crashes and restarts, and n1 sends these entries again. That is harmless: a repeated AppendEntries adds nothing that the log already has.`,
+  );
+  lab.check(
+    `n2 has entry ${lastLogIndex}, and n1 does not know it`,
+    lastLogIndex > LEADER_LOG.length &&
+      lab.node("n1").peers.some(({ id, matchIndex }) => id === "n2" && matchIndex === 0),
+  );
+  await lab.kill("n2");
+  await lab.start("n2");
+  await lab.untilCaughtUp("n1");
+}
 
 export const figure7: Story = {
   name: "figure-7",
@@ -43,12 +65,16 @@ export const figure7: Story = {
           "Each AppendEntries names the entry before the new ones. A follower that lacks it rejects the message, and n1 steps back (nextIndex) until the logs match. From there, n1's entries overwrite the follower's.",
       },
     );
+    // Drop every reply in which n2 says that its log matches.
+    await lab.gate("n2", { message: "AppendEntriesReply", index: 1 });
     await winElection(lab, "n1");
     lab.say(
       "For each follower, n1 finds the last entry on which their logs agree. Whatever the follower has after that was never committed: a committed entry is on a majority, so n1 could not have won without it. The followers delete those entries:",
     );
     for (const id of ["n4", "n5", "n6", "n7"]) await lab.quoteNodeEvent(id, "entriesTruncated");
-    await lab.untilCaughtUp("n1");
+    await lab.untilCaughtUp("n1", ["n3", "n4", "n5", "n6", "n7"]);
+    await untilStored(lab, LEADER_LOG.length + 1, "n2");
+    await repeatAfterCrash(lab);
     const expectedTerms = [...LEADER_LOG, lab.node("n1").currentTerm];
     await lab.showLogs(
       lab.logViews.map((node) => ({
@@ -66,5 +92,8 @@ export const figure7: Story = {
       ),
     );
     checkSameState(lab);
+    await lab.tell(
+      "Quorate differs from Figure 2 in two ways. Once a follower's log matches, the leader advances nextIndex when it sends entries, and not on the reply, so that several messages can be on their way. And a node also stores commitIndex, so that after a restart it applies its log without waiting for a leader.",
+    );
   },
 };

@@ -9,6 +9,7 @@ import {
   startIdleCluster,
   outcomeOf,
   readX,
+  termAt,
   WHY_LEADER_GIVES_UP,
   winElection,
   writeWithoutCommit,
@@ -250,8 +251,8 @@ export const minority: Story = {
       (await askWithoutLeader(lab, "n1", "read x", () => client.get("x", SHORT_TIMEOUT))) ===
         "notApplied",
     );
-    await lab.caption(
-      "A client can say that it accepts an old value. Such a stale read needs no majority.",
+    await lab.tell(
+      "A client can say that it accepts an old value. Such a stale read needs no majority, and its reply says how old the value can be.",
     );
     lab.check(
       "a read that allows stale data succeeds, and returns 1",
@@ -262,16 +263,19 @@ export const minority: Story = {
     await lab.start("n2");
     await winElection(lab, "n1");
     await lab.untilCaughtUp("n1");
-    const retry =
-      "The client tries x=2 again, and starts at n2. Only the leader takes writes, so n2 redirects it to n1.";
-    lab.say(retry);
-    await lab.caption(retry);
+    await lab.tell(
+      "The client tries x=2 again, and starts at n2. Only the leader takes writes, so n2 redirects it to n1.",
+    );
     await askForLeader(lab, "n2");
+    const { term, index, revision } = await lab.client("n2", false).put("x", "2");
+    await lab.untilCaughtUp("n1");
     lab.check(
       "the write x=2 now succeeds",
-      (await outcomeOf(lab.client("n2", false).put("x", "2"))) === "done",
+      lab.nodes.every((node) => termAt(node, index) === term && logHasPut(node, "x=2")),
     );
-    await lab.untilCaughtUp("n1");
     await lab.showLogs();
+    await lab.tell(
+      `The reply says where x=2 is: term ${term}, index ${index}, revision ${revision}. Term and index order all entries, as ZooKeeper's zxid does. The revision counts only the changes to keys.`,
+    );
   },
 };
