@@ -50,7 +50,9 @@ test("lab: a client's refusal, stale read with its age, redirect and write posit
 
 test("lab: figure-7 shows a repeated AppendEntries, and says where Quorate differs from Figure 2", async (t) => {
   const { steps } = await filmOf("figure-7", t.signal);
-  const receipts = steps.filter(({ exchange }) => exchange?.heading.startsWith("n2 receives"));
+  const receipts = steps.filter(
+    ({ exchange }) => exchange?.heading.startsWith("n2 receives") === true,
+  );
   assert.match(receipts.map(({ exchange }) => exchange?.rows).join(), /already has entries 10 to/u);
   assert.match(
     steps.map(({ sentence }) => sentence).join(),

@@ -77,9 +77,10 @@ function receiptOfWrite(
     .filter(isMessageEvent)
     .findLast(({ nodeId, fact, detail, detailBefore }) => {
       if (fact.kind !== "receive" || fact.message.type !== "AppendEntries") return false;
-      return detail?.log.some(({ index, term }) => {
+      const oldLog = detailBefore?.log ?? [];
+      return (detail?.log ?? []).some(({ index, term }) => {
         const entry = entryAt(index, term, nodeId);
-        const isNew = !detailBefore?.log.some((old) => old.index === index && old.term === term);
+        const isNew = !oldLog.some((old) => old.index === index && old.term === term);
         return isNew && entry !== undefined && !isBookkeeping(entry);
       });
     });

@@ -79,8 +79,8 @@ function voteRule({ fact, before }: Receipt, reply: MessageFact | undefined): Ru
 }
 
 function appendRule(receipt: Receipt, request: AppendEntriesSummary): Rule {
-  const { before, after, detail, detailBefore } = receipt;
-  const { prevLogIndex, prevLogTerm, lastIndex, leaderCommit } = request;
+  const { before, detailBefore } = receipt;
+  const { prevLogIndex, prevLogTerm } = request;
   if (prevLogIndex > before.lastIndex) {
     return refused(
       `2. Refuse, because the log has no entry at prevLogIndex ${prevLogIndex} (§5.3).`,
@@ -93,6 +93,14 @@ function appendRule(receipt: Receipt, request: AppendEntriesSummary): Rule {
       `2. Refuse, because entry ${prevLogIndex} has term ${ownTerm}, not prevLogTerm ${prevLogTerm} (§5.3).`,
     );
   }
+  return matchingLogRule(receipt, request);
+}
+
+/** Rules 3 to 5, which apply once the log matches at prevLogIndex. */
+function matchingLogRule(
+  { before, after, detail, detailBefore }: Receipt,
+  { prevLogIndex, lastIndex, leaderCommit }: AppendEntriesSummary,
+): Rule {
   const firstNew = detail?.log.find(
     ({ index, term }) => index > prevLogIndex && termAt(detailBefore, index) !== term,
   )?.index;
