@@ -120,12 +120,9 @@ export class HandlerHost {
     }
     if (!isFull) return effects;
     const isAllowed = this.#code.isAllowedWhenFull?.(readCallName(call)) === true;
-    const growthBytes = transaction.growthBytes(
-      -this.#usedReserveBytes,
-      isAllowed || isOvergrown,
-      isAllowed || !isOvergrown,
-    );
-    if (growthBytes > 0 && !isAllowed) {
+    const growthBytes = transaction.growthBytes(-this.#usedReserveBytes, isAllowed, true);
+    // Removals refill the reserve even in an overgrown state, or it could not be emptied.
+    if (!isAllowed && (isOvergrown ? transaction.growthBytes(0, true, false) : growthBytes) > 0) {
       throw new RangeError(
         `${STATE_IS_FULL}. If this command helps to empty the state, declare it with { allowWhenFull: true }`,
       );

@@ -235,3 +235,24 @@ test("handlers: a full state's text is weighed in bytes", () => {
   assert.equal(leader.apply((state) => (state.text = "日本"), { isFull: true }).status, "failed");
   assert.equal(leader.apply((state) => (state.text = "日"), { isFull: true }).status, "ok");
 });
+
+test("allowWhenFull: in an overgrown state, a removed object refills the reserve but pays for nothing", () => {
+  const job = () => ({ text: "x".repeat(90) });
+  const instance = defineStateMachine({ jobs: [job(), job()], notes: [] as string[] })
+    .command("take", ({ notes }) => notes.push("x".repeat(80)), { allowWhenFull: true })
+    .command("swap", ({ jobs, notes }) => notes.push(jobs.pop()?.text.slice(50) ?? ""))
+    .command("finish", ({ jobs }) => void jobs.pop())();
+  const host = new HandlerHost(stateMachineCodeOf(instance) ?? assert.fail());
+  const result = host.run({
+    ...BATCH,
+    ...new StateJournal(instance.save()).state,
+    kind: "command",
+    calls: ["take", "take", "swap", "finish", "take"].map((name) => Buffer.from(name)),
+    commands: { ...TERMS, isFull: true, isOvergrown: true, reserveBytes: 100 },
+  });
+  assert.ok(result.kind === "ran");
+  assert.deepEqual(
+    result.results.map((outcome) => readReplyStatus(decodeOutcome(outcome).reply)),
+    ["ok", "failed", "failed", "ok", "ok"],
+  );
+});
