@@ -4,8 +4,8 @@
  * for its TTL.
  *
  * A pending request keeps the process alive. So the revocations are not left pending, but retried
- * in short rounds, and a program that has nothing else to do exits between two rounds. All leases
- * of a client share the rounds, or their attempts would overlap and leave no such gap.
+ * in short rounds, and a program that has nothing else to do exits between two rounds. Rounds
+ * begin at fixed times, or those of several leases or clients would overlap and leave no such gap.
  */
 import type { LeaseId } from "@quorate/wire";
 import type { CallContext } from "../connection/call.ts";
@@ -37,7 +37,10 @@ async function runRounds(calls: ClientCalls, pending: Set<LeaseId>): Promise<voi
   const { context } = calls;
   pendingByClient.set(context, pending);
   while (pending.size > 0) {
-    await new Promise<void>((resolve) => context.platform.stack.after(PAUSE_MS, resolve).unref());
+    const { stack } = context.platform;
+    const periodMs = context.nodes.paced(ROUND_MS + PAUSE_MS);
+    const waitMs = periodMs - (stack.nowMs() % periodMs);
+    await new Promise<void>((resolve) => stack.after(waitMs, resolve).unref());
     await Promise.all(
       [...pending].map(async (leaseId) => {
         if (await tryRevoke(calls, leaseId)) pending.delete(leaseId);

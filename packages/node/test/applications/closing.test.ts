@@ -161,3 +161,17 @@ test("a process can exit as soon as its release has failed", async (scene) => {
   await scene.until(assert.rejects(lock.release({ timeoutMs: 300 })));
   assert.ok(await scene.runUntil(() => stack.handles.size === 0, 50));
 });
+
+test("the retries of two clients pause together, so that their process can exit", async (scene) => {
+  const cluster = await scene.cluster();
+  const programs = [0, 1].map(() => trackedClient(scene, cluster.endpoints));
+  const locks = await scene.until(
+    Promise.all(programs.map(({ client }, at) => client.lock(`l${at}`, { ttlMs: 60_000 }))),
+  );
+  cluster.stop();
+  const releases = locks.map((lock, at) => lock.release({ timeoutMs: 100 + 1500 * at }));
+  await scene.until(Promise.all(releases.map((release) => assert.rejects(release))));
+  await scene.runFor(5000);
+  const isIdle = (): boolean => programs.every(({ stack }) => stack.handles.size === 0);
+  assert.ok(await scene.runUntil(isIdle, 2100));
+});
