@@ -10,6 +10,7 @@ node_flags=
 export QUORATE_NOHUP=1
 trap 'unset QUORATE_NOHUP' HUP
 kill -s HUP $$
+trap '' HUP # discards the signal if it is blocked
 trap - HUP
 . "$here/choose-node.sh"
 */

@@ -10,8 +10,6 @@ import { formatDuration } from "../shell/durations.ts";
 import { CommandError } from "../shell/errors.ts";
 import type { Environment } from "../shell/environment.ts";
 
-const TERMINAL_SIGNALS: ReadonlySet<string> = new Set(["SIGINT", "SIGQUIT"]);
-
 /** Interval between checks for whether the processes have exited. It grows, as a wait can take hours. */
 const POLL_INTERVAL_MS = 50;
 const POLL_INTERVAL_MAX_MS = 500;
@@ -73,30 +71,23 @@ export class ChildCommand {
   }
 
   /**
-   * Signals the command and each of its descendants exactly once. With `hasGroupGotIt`, it leaves out
+   * Signals the command and each of its descendants exactly once. With `sparesOwnGroup`, it leaves out
    * those in this process's group.
    */
-  signal(name: NodeJS.Signals, hasGroupGotIt = false): void {
+  signal(name: NodeJS.Signals, sparesOwnGroup = false): void {
     const { pid } = this.#child;
     if (pid === undefined) return;
     // List descendants first: once a parent exits, its children can no longer be traced to it.
     const tree = this.#listRunning();
-    const skippedGroupId = hasGroupGotIt ? findOwnProcess()?.groupId : undefined;
+    const skippedGroupId = sparesOwnGroup ? findOwnProcess()?.groupId : undefined;
     if (this.#isDetached) sendSignal(-pid, name);
-    else if (!this.#hasEnded() && !hasGroupGotIt) sendSignal(pid, name);
+    else if (!this.#hasEnded() && !sparesOwnGroup) sendSignal(pid, name);
     for (const member of tree) {
       const wasSignalled = this.#isDetached
         ? member.groupId === pid
-        : member.pid === pid && !hasGroupGotIt;
+        : member.pid === pid && !sparesOwnGroup;
       if (!wasSignalled && member.groupId !== skippedGroupId) sendSignal(member.pid, name);
     }
-  }
-
-  /** Passes on a signal that this process received, unless the terminal sent it to both. */
-  forward(name: NodeJS.Signals, hasGroupGotIt: boolean): void {
-    const isFromTerminal =
-      TERMINAL_SIGNALS.has(name) && !this.#isDetached && findOwnProcess()?.isInForeground === true;
-    if (!isFromTerminal) this.signal(name, hasGroupGotIt);
   }
 
   /** Waits until the command and its descendants have exited, or for at most `timeoutMs`. */
@@ -188,8 +179,6 @@ interface RunningProcess {
   readonly groupId: number;
   /** Null where there is no /proc. */
   readonly sessionId: number | null;
-  /** Whether it gets the signals that are typed on its terminal. */
-  readonly isInForeground: boolean;
   /** Distinguishes the process from a later one with the same pid. */
   readonly startTime: string;
 }
@@ -270,7 +259,6 @@ function listProcessesFromProc(): RunningProcess[] {
       name: text.slice(text.indexOf("(") + 1, text.lastIndexOf(")")),
       startTime: fields[19] ?? "",
       sessionId: Number(fields[3]),
-      isInForeground: fields[5] === fields[2],
     });
   });
 }
@@ -287,7 +275,6 @@ function listProcessesWithPs(): RunningProcess[] {
       name: fields.slice(8).join(" "),
       startTime: fields.slice(3, 8).join(" "),
       sessionId: null,
-      isInForeground: fields[0]?.includes("+") === true,
     });
   });
 }
@@ -295,7 +282,7 @@ function listProcessesWithPs(): RunningProcess[] {
 function parseIfRunning(
   pid: number,
   [state = "", parent, group]: readonly string[],
-  details: Pick<RunningProcess, "name" | "startTime" | "sessionId" | "isInForeground">,
+  details: Pick<RunningProcess, "name" | "startTime" | "sessionId">,
 ): RunningProcess[] {
   if (details.startTime === "" || /^[XZ]/u.test(state)) return [];
   return [{ pid, parentPid: Number(parent), groupId: Number(group), ...details }];

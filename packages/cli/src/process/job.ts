@@ -81,14 +81,9 @@ export async function runJob(
   const wasSignalled = received.size > 0;
   if (code === null || child.wasKilled() || wasSignalled || signal.aborted) {
     await relay.forwarded();
-    if (options.isPatient === true) {
-      await child.waitForAll(SILENT_WAIT_MS, signal);
-      if (!signal.aborted) child.report("keeping the lock until these processes end:");
-      await child.waitForAll(Infinity, signal);
-    } else if (wasSignalled && !received.has("SIGTERM")) {
-      // A second signal would cut short the cleanup that the first one began.
-      await child.waitForAll(graceMs, signal);
-    }
+    if (options.isPatient === true) await waitPatiently(child, signal);
+    // A second signal would cut short the cleanup that the first one began.
+    else if (wasSignalled && !received.has("SIGTERM")) await child.waitForAll(graceMs, signal);
     // A job that survived an earlier SIGTERM must still learn that its lock is lost.
     const wasTold = received.has("SIGTERM") && !signal.aborted;
     await (wasTold ? child.killAfter(graceMs) : child.terminate(graceMs));
@@ -100,4 +95,10 @@ export async function runJob(
     code: await child.ended,
     signalCode: first === undefined ? null : exitCode(null, first),
   };
+}
+
+async function waitPatiently(child: ChildCommand, signal: AbortSignal): Promise<void> {
+  await child.waitForAll(SILENT_WAIT_MS, signal);
+  if (!signal.aborted) child.report("keeping the lock until these processes end:");
+  await child.waitForAll(Infinity, signal);
 }

@@ -1,4 +1,4 @@
-import { setTimeout as sleep } from "node:timers/promises";
+import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 
 import type { ChildCommand } from "./child-command.ts";
 import { GroupWitness } from "./group-witness.ts";
@@ -20,8 +20,8 @@ export const FORWARDED_SIGNALS: readonly NodeJS.Signals[] = [
  * process and its group, and npm passes on a signal that its child has also got.
  */
 const MERGE_MS = 50;
-/** How long a job has after SIGTSTP to restore the terminal, before it is suspended regardless. */
-const SUSPEND_MS = 100;
+
+const SUSPEND_SIGNALS: readonly NodeJS.Signals[] = ["SIGTSTP", "SIGTTIN", "SIGTTOU"];
 
 /** One for all jobs, because `watch` runs many. */
 let sharedWitness: GroupWitness | null = null;
@@ -40,7 +40,7 @@ export class SignalRelay {
   constructor(isJobDetached: boolean, onSignal: (name: NodeJS.Signals) => void) {
     this.#witness = isJobDetached
       ? null
-      : (sharedWitness ??= new GroupWitness([...FORWARDED_SIGNALS, "SIGTSTP"]));
+      : (sharedWitness ??= new GroupWitness([...FORWARDED_SIGNALS, ...SUSPEND_SIGNALS]));
     const relay = (name: NodeJS.Signals): void => {
       if (name === "SIGHUP" && isUnderNohup()) return;
       this.received.add(name);
@@ -48,7 +48,7 @@ export class SignalRelay {
       onSignal(name);
     };
     this.#listeners.use(interceptSignals(FORWARDED_SIGNALS, relay));
-    this.#listeners.use(interceptSignals(["SIGTSTP"], () => void this.#suspend()));
+    this.#listeners.use(interceptSignals(SUSPEND_SIGNALS, this.#onSuspend));
     this.#listeners.use(interceptSignals(["SIGCONT"], () => (this.#isSuspending = false)));
   }
 
@@ -69,23 +69,27 @@ export class SignalRelay {
   async #forward(name: NodeJS.Signals): Promise<void> {
     const isEarly = !this.#hasStarted;
     const [job] = await Promise.all([this.#job.promise, sleep(MERGE_MS)]);
-    const hasGroupGotIt = (await this.#witness?.hasSeen(name)) === true;
-    if (isEarly) job.signal(name);
-    else job.forward(name, hasGroupGotIt);
+    job.signal(name, (await this.#witness?.hasSeen(name)) === true && !isEarly);
     this.#inFlight.delete(name);
   }
 
-  /** A suspended process loses its lock, so no part of the job may run on meanwhile. */
-  async #suspend(): Promise<void> {
+  readonly #onSuspend = (name: NodeJS.Signals): void => void this.#suspend(name);
+
+  /** A suspended process loses its lock, so the job must not run on meanwhile. */
+  async #suspend(name: NodeJS.Signals): Promise<void> {
     if (this.#isSuspending) return;
     this.#isSuspending = true;
-    await this.#forward("SIGTSTP");
-    await sleep(SUSPEND_MS);
     const job = await this.#job.promise;
+    job.signal(name, (await this.#witness?.hasSeen(name)) === true);
+    // The kernel discards the first signal in a session of its own, and `timeout` ignores some.
+    job.signal("SIGSTOP", true);
+    await nextTurn();
     // SIGCONT may have come already.
-    if (this.#isSuspending) {
-      job.signal("SIGSTOP");
-      process.kill(process.pid, "SIGSTOP");
+    if (this.#isSuspending && !this.#listeners.disposed) {
+      // Unlike SIGSTOP, the default action does nothing if there is no shell to resume this process.
+      process.off(name, this.#onSuspend);
+      process.kill(process.pid, name);
+      process.on(name, this.#onSuspend);
     }
     this.#isSuspending = false;
     job.signal("SIGCONT");

@@ -77,9 +77,9 @@ async function observe(quorate: LocalQuorate, tool: "flock" | "lock", situation:
     process.kill(target === "its group" ? -holderPid : holderPid, name);
   try {
     send(signal);
-    if (signal === "SIGTSTP")
+    if (signal === "SIGTSTP") {
       await until("a stop", () => observeProcess(holderPid)?.paused === true);
-    else await sleep(GRACE_DEFAULT_MS + 1500);
+    } else await sleep(GRACE_DEFAULT_MS + 1500);
     const isHeld = observeProcess(holderPid)?.paused === false;
     if (signal === "SIGTSTP" && tool === "lock") {
       await until("the job to stop", () => observeProcess(workerPid)?.paused === true);
@@ -118,7 +118,7 @@ test(
       ),
     );
     const compare = async (situation: Situation): Promise<void> => {
-      const { signal, target, job, place } = situation;
+      const { signal, job, place } = situation;
       const [flock, lock] = await Promise.all([
         observe(quorate, "flock", situation),
         observe(quorate, "lock", situation),
@@ -128,9 +128,7 @@ test(
       if (signal === "SIGTSTP") return assert.deepEqual(lock.signals, []);
       assert.ok(lock.isHeld, "the lock was released before the job had ended");
       const isIgnored = signal === "SIGHUP" && place === "nohup";
-      // In the foreground, these are taken to come from the keyboard, and so to have reached the job.
-      const isKey = /INT|QUIT/u.test(signal) && /^a terminal|redirected/u.test(place);
-      const count = isIgnored || (isKey && target === "the command") ? 0 : 1;
+      const count = isIgnored ? 0 : 1;
       const mayRepeat = job === "npm start" && /INT|TERM/u.test(signal) && count > 0;
       const signals = mayRepeat ? [...new Set(lock.signals)] : lock.signals;
       assert.deepEqual(signals, Array<string>(count).fill(signal));

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 
@@ -11,7 +11,8 @@ import { killOnExit } from "@quorate/testkit/process-exit";
 import { observeProcess } from "../../src/process/process-identity.ts";
 import { LocalQuorate, PROGRAM } from "./local-quorate.ts";
 
-const LOOP = "for i in $(seq 600); do sleep 0.1; done";
+/** It has no subshell, which a signal could kill and so end the loop. */
+const LOOP = "i=0; while [ $((i += 1)) -le 600 ]; do sleep 0.1; done";
 const WATCH = ["watch", "--rev", "1", "--", "-k"];
 
 test("lock and watch run a user's program", async (context) => {
@@ -108,9 +109,11 @@ test("lock and watch run a user's program", async (context) => {
     writeFileSync(file, "");
     const traps = ["HUP", "USR1", "USR2"].map((name) => `trap "echo ${name} >> ${file}" ${name}`);
     const script = `${traps.join(";")}; trap "exit 7" TERM; echo $$ > ${file}; ${LOOP}`;
-    const [program = "", ...words] = [...prefix, "sh", PROGRAM, ...args, "--", "sh", "-c", script];
+    const [program, ...words] = [...prefix, "sh", PROGRAM, ...args, "--", "sh", "-c", script];
     const env = { ...quorate.environment(), QUORATE_NODEJS: process.execPath };
-    const child = killOnExit(spawn(program, words, { env, detached: true, stdio: "ignore" }));
+    const child = killOnExit(
+      spawn(program, words, { env, detached: true, stdio: ["pipe", "ignore", "ignore"] }),
+    );
     const exited = once(child, "exit");
     await until("the job to start", () => told() !== "", 10);
     return { pid: child.pid ?? assert.fail(), jobPid: Number(told()), exited };
@@ -142,14 +145,26 @@ test("lock and watch run a user's program", async (context) => {
   });
 
   await context.test("lock: SIGTSTP suspends the job too, and SIGCONT resumes it", async () => {
-    const { pid, jobPid, exited } = await startLogging([], ["lock", "l"]);
-    process.kill(pid, "SIGTSTP");
-    await until(
-      "both to stop",
-      () => [pid, jobPid].every((one) => observeProcess(one)?.paused),
-      10,
+    const { pid, jobPid, exited } = await startLogging(
+      ["bash", "-c", 'set -m; "$@" & echo $! > "$0"; read -r _', `${file}.pid`],
+      ["lock", "l"],
     );
-    process.kill(pid, "SIGCONT");
+    await until("the pid", () => existsSync(`${file}.pid`) && statSync(`${file}.pid`).size > 0, 10);
+    const both = [Number(readFileSync(`${file}.pid`, "utf8")), jobPid] as const;
+    process.kill(both[0], "SIGTSTP");
+    await until("a stop", () => both.every((one) => observeProcess(one)?.paused === true), 10);
+    process.kill(both[0], "SIGCONT");
+    process.kill(both[0], "SIGTERM");
+    await until("the end", () => both.every((one) => observeProcess(one) === null), 10);
+    process.kill(pid, "SIGKILL");
+    await exited;
+  });
+
+  await context.test("lock: SIGTSTP stops nothing if no shell could resume it", async () => {
+    const { pid, exited } = await startLogging([], ["lock", "l"]);
+    process.kill(pid, "SIGTSTP");
+    process.kill(pid, "SIGUSR1");
+    await until("SIGUSR1", () => told().includes("USR1"), 10);
     process.kill(pid, "SIGTERM");
     assert.deepEqual(await exited, [7, null]);
   });

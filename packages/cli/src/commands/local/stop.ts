@@ -69,8 +69,7 @@ async function stopNodes(
   context: CommandContext,
   cluster: LocalCluster,
   ids: readonly NodeId[],
-  graceMs: number | null,
-  requestedBy: string,
+  { graceMs, requestedBy }: { readonly graceMs: number | null; readonly requestedBy: string },
 ): Promise<{ id: NodeId; ending: string }[]> {
   return await Promise.all(
     ids.map(async (id) => {
@@ -96,7 +95,10 @@ async function stop(
   const cluster = requireLocalCluster(context);
   using _lock = await acquireClusterLock(context, cluster.name, null);
   const ids = await selectNodesToStop(context, cluster, selectors);
-  const stopped = await stopNodes(context, cluster, ids, options.grace, "quorate stop");
+  const stopped = await stopNodes(context, cluster, ids, {
+    graceMs: options.grace,
+    requestedBy: "quorate stop",
+  });
   context.printer.printJsonDocument("StopResult", { stopped });
 }
 
@@ -109,11 +111,12 @@ async function restart(
   const cluster = requireLocalCluster(context);
   using clusterLock = await acquireClusterLock(context, cluster.name, null);
   const ids = await selectNodesToStop(context, cluster, selectors);
+  const stopOptions = { graceMs: options.grace, requestedBy: RESTART_COMMAND };
   const stoppedId = await checkAppBeforeStopping(cluster.file.app, cluster.nodes(), ids, (id) =>
-    stopNodes(context, cluster, [id], options.grace, RESTART_COMMAND),
+    stopNodes(context, cluster, [id], stopOptions),
   );
   const otherIds = ids.filter((id) => id !== stoppedId);
-  await stopNodes(context, cluster, otherIds, options.grace, RESTART_COMMAND);
+  await stopNodes(context, cluster, otherIds, stopOptions);
   const omitted = selectors.includes("all")
     ? cluster.nodes().filter(({ id }) => !ids.includes(id))
     : [];

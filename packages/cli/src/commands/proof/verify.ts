@@ -310,9 +310,11 @@ async function verify(context: CommandContext, flags: VerifyFlags): Promise<numb
     if (keepsEvidence) copyNodeLogs(folder, selectedTarget);
     const { printer } = context;
     const keptHistoryPath = keepsEvidence || flags.history !== undefined ? historyPath : null;
-    if (keptHistoryPath !== null) persistHistory(keptHistoryPath);
     for (const text of verifyReportLines(report, printer.paint)) printer.line(text);
-    if (keptHistoryPath !== null) printer.line(`history  ${keptHistoryPath}`);
+    if (keptHistoryPath !== null) {
+      persistHistory(keptHistoryPath);
+      printer.line(`history  ${keptHistoryPath}`);
+    }
     if (keepsEvidence && selectedTarget.cluster !== null) printer.line(`logs     ${folder}`);
     const resultLabel = keepsEvidence
       ? printer.paint("bad", "✗ FAILED")
