@@ -55,6 +55,19 @@ test("dashboard: a box keeps the end of a long key, and the first operation of s
   }
 });
 
+test("dashboard: a box shows where a key differs from an earlier one with the same end", () => {
+  const texts = [
+    "put user/17/profile=x",
+    "session opened",
+    "put user/18/profile=x",
+    "put user/18/avatar=x",
+  ];
+  const entryAt = (index: number) => ({ index, term: 1, kind: "put", text: texts[index] ?? "" });
+  const labelAt = (index: number) =>
+    sceneEntry({ index, term: 1, isCommitted: true, isApplied: true }, entryAt).commandText;
+  assert.deepEqual([0, 2, 3].map(labelAt), ["…/profile=x", "…/18/profil…", "…/avatar=x"]);
+});
+
 test("dashboard: the mark of a time without a leader does not touch the next leader's name", () => {
   const { cluster, press } = afterFailover();
   for (let seconds = 0; seconds < 6; seconds += 1) {

@@ -120,13 +120,13 @@ function transactionText({ compare, success }: Transaction): string {
   return `${compare.length === 0 ? "" : "txn: "}${operationsText(writes)}`;
 }
 
-/** A long key loses its middle, because related keys share their start and differ at their end. */
+/** A long key keeps its end too, because related keys often differ only there. */
 function keyPreview(key: Uint8Array): string {
-  if (key.length <= PREVIEW_MAX_BYTES) return preview(key);
-  const halfBytes = PREVIEW_MAX_BYTES / 2;
-  const end = key.subarray(-halfBytes);
+  const endBytes = PREVIEW_MAX_BYTES / 2;
+  if (key.length <= PREVIEW_MAX_BYTES + endBytes) return visibleStart(key, key.length);
+  const end = key.subarray(-endBytes);
   const characterStart = end.findIndex((byte) => (byte & 0xc0) !== 0x80);
-  return visibleStart(key, halfBytes) + preview(end.subarray(Math.max(0, characterStart)));
+  return preview(key) + preview(end.subarray(Math.max(0, characterStart)));
 }
 
 function preview(bytes: Uint8Array): string {

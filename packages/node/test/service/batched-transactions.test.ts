@@ -189,7 +189,7 @@ test("describeEntry: a transaction with one write reads as that write, with the 
   assert.equal(textOf(write("a"), write("b")), "txn: 2 operations: put a=1, put b=1");
   assert.equal(
     textOf(write(`${"é".repeat(30)}/07`)),
-    `put ${"é".repeat(10)}…${"é".repeat(8)}/07=1`,
+    `put ${"é".repeat(20)}…${"é".repeat(8)}/07=1`,
   );
 });
 

@@ -7,6 +7,9 @@ const LABEL_MAX_COLUMNS = 12;
 /** Leaves room for the start of a value. */
 const KEY_MAX_COLUMNS = 9;
 
+/** How far back to look for a key to tell an entry's key from. Bookkeeping may lie between them. */
+const KEY_SEARCH_MAX_ENTRIES = 4;
+
 /** Matches the text of an entry with one operation on a key, or with a list of them. */
 const OPERATIONS_PATTERN =
   /^(?<txn>txn: )?(?:(?<count>\d+) operations: (?:txn: )?)?(?<verb>put|del|get) (?<rest>.*)/u;
@@ -64,27 +67,45 @@ export function sceneEntry(stored: StoredEntry, entryAt: EntryLookup): SceneEntr
     return { ...unlabelledEntry, kind };
   }
   if (isBookkeeping(entry)) return unlabelledEntry;
-  const commandText = LABEL_CACHE.get(entry) ?? commandLabel(printable(text));
+  const commandText =
+    LABEL_CACHE.get(entry) ?? commandLabel(printable(text), earlierKeys(stored, entryAt));
   LABEL_CACHE.set(entry, commandText);
   return { ...unlabelledEntry, commandText };
 }
 
 /** Shortens an entry's text for a box: `x=1`, `…/07=12`, or `x=1 +2` for three operations. */
-function commandLabel(text: string): string {
+function commandLabel(text: string, otherKeys: readonly string[]): string {
   const { txn, count, verb, rest } = OPERATIONS_PATTERN.exec(text)?.groups ?? {};
   if (rest === undefined) return truncate(text, LABEL_MAX_COLUMNS);
   const first = count === undefined ? rest : rest.replace(/, (?:put|del|get|txn)\b.*/u, "");
   const [key = ""] = first.split("=", 1);
-  // Related keys share their start, so keep the end, from a slash on if there is one.
-  const keyEnd = truncateStart(key, KEY_MAX_COLUMNS).replace(/^…[^/]*(?=\/.)/u, "…");
+  const shortKey = distinctivePart(key, otherKeys.find((other) => other !== key) ?? key);
   return [
     ...(txn === undefined ? [] : ["txn"]),
     ...(verb === "put" ? [] : [verb]),
     widthOf(first) <= LABEL_MAX_COLUMNS
       ? first
-      : truncate(keyEnd + first.slice(key.length), LABEL_MAX_COLUMNS),
+      : truncate(shortKey + first.slice(key.length), LABEL_MAX_COLUMNS),
     ...(count === undefined ? [] : [`+${Number(count) - 1}`]),
   ].join(" ");
+}
+
+/** The key's end, from a slash on if there is one, unless it differs from `other` only before that. */
+function distinctivePart(key: string, other: string): string {
+  const end = truncateStart(key, KEY_MAX_COLUMNS).replace(/^…[^/]*(?=\/.)/u, "…");
+  if (key === other || !other.endsWith(end.slice(1))) return end;
+  const [characters, otherCharacters] = [Array.from(key), Array.from(other)];
+  const at = characters.findIndex((character, offset) => character !== otherCharacters[offset]);
+  const start = Math.max(characters.lastIndexOf("/", at), at - 3);
+  return start <= 1 ? key : `…${characters.slice(start).join("")}`;
+}
+
+/** The nearest comes first. */
+function earlierKeys({ index, term }: StoredEntry, entryAt: EntryLookup): string[] {
+  return Array.from({ length: KEY_SEARCH_MAX_ENTRIES }, (_, back) => {
+    const text = printable(entryAt(index - 1 - back, term)?.text ?? "");
+    return OPERATIONS_PATTERN.exec(text)?.groups?.["rest"]?.split("=", 1) ?? [];
+  }).flat();
 }
 
 function followsJointConfiguration(stored: StoredEntry, entryAt: EntryLookup): boolean {
