@@ -1,4 +1,4 @@
-import { closeSync, writeFileSync } from "node:fs";
+import { closeSync, fstatSync, fsyncSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { TracePage } from "@quorate/wire";
 import { persistFile } from "@quorate/wire/files";
@@ -79,7 +79,10 @@ export class Recorder {
     streams.stop();
     await Promise.all(tracePollers.values());
     this.#writeFailure.signal.throwIfAborted();
-    // The file may have been moved or deleted during a long recording.
+    // The file may have been moved or deleted during a long recording, so sync it by its descriptor too.
+    if (fstatSync(this.#fd).isFile()) {
+      withFileErrors(this.#path, "written", () => fsyncSync(this.#fd));
+    }
     withFileErrorsOrNull(this.#path, "written", () => persistFile(toFsPath(this.#path)));
   }
 

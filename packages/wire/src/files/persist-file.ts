@@ -28,6 +28,8 @@ export function persistFile(path: Path, temporary: Path | null = null): void {
     syncFoldersAbove(path);
   } catch (error) {
     throwUnlessCannotSync(error);
+    // A folder further up cannot be searched, but a relative path still reaches the file's own.
+    syncIfPossible(Buffer.from(dirname(Buffer.from(path).toString("latin1")), "latin1"));
   }
 }
 

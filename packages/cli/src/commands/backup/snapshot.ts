@@ -6,9 +6,10 @@ import { Writable } from "node:stream";
 
 import { BackupError, type BackupErrorCode, type BackupSummary } from "@quorate/wire/backup";
 import { type BackupProgress, RequestError } from "@quorate/client/lib";
+import { persistFile } from "@quorate/wire/files";
 import { formatBytes } from "@quorate/wire/text";
 
-import { fileFailure } from "../../shell/file-failure.ts";
+import { fileFailure, withFileErrors } from "../../shell/file-failure.ts";
 import { describeBackupContents } from "../../output/backup-contents.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
 import type { CommandLine } from "../../input/command-line.ts";
@@ -212,12 +213,15 @@ async function downloadBackup(
     file === "-" ? (chunk: Uint8Array) => writeToStdout(context, chunk) : expandTilde(file);
   const consistency = flags.stale ? "stale" : "linearizable";
   try {
-    return await sendRequest(context, { isWrite: false }, (client) =>
+    const summary = await sendRequest(context, { isWrite: false }, (client) =>
       client.saveBackup(target, { consistency, signal, onProgress }).catch((error: unknown) => {
         signal.throwIfAborted();
         throw saveFailure(error, file, latest.progress);
       }),
     );
+    // The library syncs the file and its folder, but the folders above may be new.
+    if (typeof target === "string") withFileErrors(file, "written", () => persistFile(target));
+    return summary;
   } catch (error) {
     if (flags.stale || !lacksQuorum(error)) throw error;
     throw withNextStep(error, {
