@@ -197,6 +197,13 @@ test("restart all: starts the node that a failed restart left down, but none tha
   await quorate.succeed("stop", "n1");
   assert.deepEqual(await stayDown(), ["n1"]);
   assert.equal(quorate.livingProcesses().length, 2);
+  await quorate.succeed("start");
+  // This module passes the check, which runs under the name n1.
+  ledgerWith(quorate, "ledger", '...(process.argv.includes("n2") ? misspelt() : {})');
+  await quorate.fail(1, "restart", "all");
+  ledgerWith(quorate, "ledger", "");
+  assert.deepEqual(await stayDown(), []);
+  assert.equal(quorate.livingProcesses().length, 3);
 });
 
 test("single-node cluster: a restart rejects a broken application module without losing data", async (t) => {

@@ -53,16 +53,10 @@ export async function selectLocalNodes(
   return await resolveNodes(context, { cluster, selectors, eligibleStates, monitor });
 }
 
-/** Selects the nodes that should be running: `all` includes one that a failed restart left down. */
-async function selectNodesToStop(
-  context: CommandContext,
-  cluster: LocalCluster,
-  selectors: readonly string[],
-): Promise<NodeId[]> {
-  const ids = await selectLocalNodes(context, cluster, selectors, ["running", "paused"]);
-  if (!selectors.includes("all")) return ids;
-  const leftDown = cluster.nodes().filter(({ latestRun }) => awaitsRestart(latestRun));
-  return [...new Set([...leftDown.map(({ id }) => id), ...ids])];
+/** The nodes that a failed restart left down, if the selectors include `all`. */
+function selectLeftDown(cluster: LocalCluster, selectors: readonly string[]): NodeId[] {
+  if (!selectors.includes("all")) return [];
+  return cluster.nodes().flatMap(({ id, latestRun }) => (awaitsRestart(latestRun) ? [id] : []));
 }
 
 async function stopNodes(
@@ -94,7 +88,8 @@ async function stop(
   requireSelectors(selectors, "stop");
   const cluster = requireLocalCluster(context);
   using _lock = await acquireClusterLock(context, cluster.name, null);
-  const ids = await selectNodesToStop(context, cluster, selectors);
+  const ids = await selectLocalNodes(context, cluster, selectors, ["running", "paused"]);
+  for (const id of selectLeftDown(cluster, selectors)) cluster.keepDown(id, "quorate stop");
   const stopped = await stopNodes(context, cluster, ids, {
     graceMs: options.grace,
     requestedBy: "quorate stop",
@@ -110,7 +105,8 @@ async function restart(
   requireSelectors(selectors, "restart");
   const cluster = requireLocalCluster(context);
   using clusterLock = await acquireClusterLock(context, cluster.name, null);
-  const ids = await selectNodesToStop(context, cluster, selectors);
+  const running = await selectLocalNodes(context, cluster, selectors, ["running", "paused"]);
+  const ids = [...new Set([...selectLeftDown(cluster, selectors), ...running])];
   const stopOptions = { graceMs: options.grace, requestedBy: RESTART_COMMAND };
   const stoppedId = await checkAppBeforeStopping(cluster.file.app, cluster.nodes(), ids, (id) =>
     stopNodes(context, cluster, [id], stopOptions),
@@ -124,7 +120,15 @@ async function restart(
     const { printer } = context;
     printer.line(printer.hints.rewrite(`! ${id} was down, and stays down: quorate start ${id}`));
   }
-  await startNodes(context, cluster, ids, { ...options, clusterLock });
+  try {
+    await startNodes(context, cluster, ids, { ...options, clusterLock });
+  } catch (error) {
+    for (const { id, latestRun, state } of ids.map((one) => cluster.node(one))) {
+      if (state !== "down" || latestRun?.lastExit !== null) continue;
+      cluster.recordExit(id, latestRun, `failed to start during ${RESTART_COMMAND}`);
+    }
+    throw error;
+  }
 }
 
 export function addStopCommand({ program, runAction }: CommandLine): void {

@@ -10,7 +10,7 @@ import { listFolder, nodeFolder } from "../folders/node-folder.ts";
 import { nodeLogPath } from "../folders/node-log.ts";
 import { findProcessIn, wasStartedIn } from "./process-folder.ts";
 import { stateOfProcess } from "../../process/process-identity.ts";
-import { readRunFile, type RunFile } from "../folders/run-file.ts";
+import { awaitsRestart, readRunFile, type RunFile } from "../folders/run-file.ts";
 import { type ClusterFile, etcdUrlOf, type LocalNode } from "../folders/stored-cluster.ts";
 
 /** `down`: the node has no running process. `paused`: stopped by SIGSTOP. */
@@ -121,7 +121,9 @@ export function reportNode(
      * that no command stopped the process.
      */
     const hasStartFailed =
-      processReport.state === "down" && run?.bootId === null && run.lastExit === null;
+      processReport.state === "down" &&
+      run?.bootId === null &&
+      (run.lastExit === null || awaitsRestart(run));
     const failedStartDataDirectory = hasStartFailed ? dataDirectory : null;
     return {
       ...staticFields,
