@@ -178,7 +178,7 @@ test("batched transactions: a batch is split across log entries to limit the num
 });
 
 test("describeEntry: a transaction with one write reads as that write, with the end of its key", () => {
-  const textOf = (...steps: Parameters<typeof unconditional>): string => {
+  const textOf = (...steps: Transaction["success"]): string => {
     const leader = new Leader();
     leader.write([txn(unconditional(...steps))]);
     const data = leader.entries[0] ?? new Uint8Array(0);
