@@ -83,7 +83,8 @@ export async function launchNodes(
   try {
     return [...alreadyRunning, ...(await Promise.all(launches))];
   } catch (error) {
-    cancel.abort();
+    // Other nodes may be about to fail for the same reason, so let them finish if they are to stay.
+    if (options.areNodesNew === true) cancel.abort();
     const mustRollBack = options.areNodesNew === true && !(error instanceof UnfinishedStartError);
     if (mustRollBack) await killLaunchedNodes(cluster, toStart, options.rollbackReason);
     await Promise.allSettled(launches);
