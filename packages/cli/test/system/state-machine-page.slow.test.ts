@@ -199,7 +199,11 @@ test("restart all: starts the node that a failed restart left down, but none tha
   assert.equal(quorate.livingProcesses().length, 2);
   await quorate.succeed("start");
   // This module passes the check, which runs under the name n1.
-  ledgerWith(quorate, "ledger", '...(process.argv.some((word) => /^n[23]$/.test(word)) ? misspelt() : {})');
+  ledgerWith(
+    quorate,
+    "ledger",
+    "...(process.argv.some((word) => /^n[23]$/.test(word)) ? misspelt() : {})",
+  );
   await quorate.fail(1, "restart", "all");
   await until("both to fail", () => quorate.livingProcesses().length === 1);
   ledgerWith(quorate, "ledger", "");
