@@ -81,6 +81,7 @@ function defaultsOf(type: string): readonly unknown[] {
   if (type === "AppendEntriesReply") return [0, 0];
   if (type === "Range") return [false, false];
   if (type === "RangeReply") return [null, null];
+  if (type === "InstallSnapshotReply") return [null];
   if (type === "Status") return [0, null];
   if (type === "LeaseTimeToLive" || type === "LeasesReply") return [null];
   if (type === "LeaseTimeToLiveReply" || type === "Leases") return [false];
