@@ -46,9 +46,12 @@ function watchSyncs(t: TestContext, root: string): (path: string) => void {
 const WRITERS: Readonly<Record<string, (path: string) => Promise<void> | void>> = {
   export: async (path) => {
     const file = await ExportFile.create(path);
-    await file.write("new");
-    await file.complete();
-    await file.close();
+    try {
+      await file.write("new");
+      await file.complete();
+    } finally {
+      await file.close();
+    }
   },
   report: (path) => writePrivateFile(path, "new"),
   secret: (path) => writeSecretFile(path, "new", "replace"),
