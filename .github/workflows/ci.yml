@@ -27,6 +27,7 @@ jobs:
           - { os: ubuntu-latest, command: npm run prove -- --part }
           # What a newcomer runs.
           - { os: ubuntu-latest, command: npm test }
+          - { os: ubuntu-24.04-arm, command: npm test }
           - { os: macos-latest, command: npm test }
     steps:
       - uses: actions/checkout@v5
@@ -43,3 +44,12 @@ jobs:
         if: runner.os == 'Linux'
         run: sudo apt-get update && sudo apt-get install -y fish strace tmux zsh
       - run: ${{ matrix.command }}
+      - name: Keep the failures, with the commands that reproduce them
+        # A job that runs out of time is cancelled.
+        if: failure() || cancelled()
+        uses: actions/upload-artifact@v6
+        with:
+          name: failures-${{ matrix.os }}-${{ strategy.job-index }}-${{ github.run_attempt }}
+          path: .quorate/failures/
+          include-hidden-files: true
+          if-no-files-found: ignore
