@@ -28,6 +28,7 @@ const RELEASE_COMMITS = {
   e4499008: "e4499008e00e71029df0ccd7a1365c0be7b637b7",
   "1d50e1c7": "1d50e1c70e495b8c0cea2b561715b4a06e043f11",
   e7590cb8: "e7590cb84eaae53f72395c61f0291cf179bd1dbe",
+  "1302743b": "1302743b3a6652910e063e23678f27e3ea730e7a",
 } as const;
 
 export type Release = keyof typeof RELEASE_COMMITS;

@@ -3,7 +3,7 @@ import { Daemons } from "@quorate/testkit/daemons";
 import { until } from "@quorate/testkit/eventually";
 import { testWithRelease } from "@quorate/testkit/released-programs";
 
-for (const release of ["179b542", "e7590cb8"] as const) {
+for (const release of ["179b542", "e7590cb8", "1302743b"] as const) {
   testWithRelease(release, "its node tells a free lock from a held one", async (t, released) => {
     const { client } = await Daemons.start(t, { size: 1, program: released.quorated });
     const first = await client.lock("m");
