@@ -159,6 +159,26 @@ test("Sessions: a session with 64 unacknowledged responses rejects new writes un
   assert.equal(store.machine.revision, revision + 1);
 });
 
+test("Sessions: with a full or nearly full window, the leader predicts which writes will take effect", () => {
+  const operation = fc.record({ serial: fc.integer({ min: 62, max: 70 }), ackedBelow: fc.nat(5) });
+  fc.assert(
+    fc.property(fc.integer({ min: 1, max: 3 }), fc.array(operation), (first, operations) => {
+      const store = new StoreUnderTest();
+      const sessionId = open(store);
+      for (let serial = first; serial < first + 63; serial++) {
+        putIn(store, { sessionId, serial, ackedBelow: 1 }, "v");
+      }
+      for (const one of operations) {
+        const { revision } = store.machine;
+        const isExpected = store.machine.wouldApplyCommand({ sessionId, ...one }, null);
+        putIn(store, { sessionId, ...one }, "v");
+        assert.equal(store.machine.revision > revision, isExpected);
+      }
+    }),
+    { seed: 1 },
+  );
+});
+
 test("Sessions: opening session 10,001 evicts the least recently used session, even after a snapshot restore", () => {
   const store = new StoreUnderTest();
   for (let count = 0; count < 10_000; count++) open(store);

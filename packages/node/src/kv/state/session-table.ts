@@ -185,7 +185,10 @@ export class SessionTable {
   wouldAccept({ sessionId, serial, ackedBelow }: SessionOperation, clusterTimeMs: number): boolean {
     const session = this.#find(sessionId);
     if (session === undefined || session.lastActiveMs + session.ttlMs < clusterTimeMs) return false;
-    if (session.responses.size < LIMITS.sessionWrites.value) {
+    // A busy client's window is always full, and sorting it below took a tenth of a leader's time.
+    const freesOldest =
+      ackedBelow > session.ackedBelow && session.responses.get(session.ackedBelow) !== undefined;
+    if (session.responses.size - Number(freesOldest) < LIMITS.sessionWrites.value) {
       return serial >= session.ackedBelow && session.responses.get(serial) === undefined;
     }
     const unacknowledged = [...session.responses.entries()].filter(

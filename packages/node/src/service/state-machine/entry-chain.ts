@@ -1,4 +1,4 @@
-import type { SessionOperation, Term } from "@quorate/wire";
+import { SequenceMap, type SessionOperation, type Term } from "@quorate/wire";
 import type { ProposalOutcome } from "../../driver/driver-outcomes.ts";
 import type { MachineEntry } from "../../kv/commands/kv-command.ts";
 import { type KvResult, STALE_DRAFT } from "../../kv/commands/kv-result.ts";
@@ -40,9 +40,10 @@ export class EntryChain {
   readonly #window: WriteWindow;
   readonly #onChange: () => void;
   readonly #unsent: Unsent[] = [];
-  readonly #inFlight = new Set<Proposal>();
+  readonly #inFlight = new SequenceMap<Proposal>();
   /** Entries to propose again, before those that are unsent. */
   #skipped: Proposal[] = [];
+  #proposalCount = 0;
   #uncommittedCount = 0;
   #barrierIndex: number | null = null;
   #nextBase = 0;
@@ -124,16 +125,16 @@ export class EntryChain {
   #propose(entry: MachineEntry, sender: Sender | null): void {
     const { proposer, store } = this.#node;
     const [step, sizeBytes] = [entry.step, entry.body.length];
-    const proposal = { entry, sender };
+    const [proposal, number] = [{ entry, sender }, this.#proposalCount++];
     const isAbandoned = (session: SessionOperation | null): boolean =>
       step === "outcome" && session !== null && store.hasForgotten(session);
     const session = sender === null || isAbandoned(sender.session) ? null : sender.session;
-    this.#inFlight.add(proposal);
+    this.#inFlight.set(number, proposal);
     this.#inFlightBytes += sizeBytes;
     const done = (outcome: ProposalOutcome<KvResult>): void => {
       this.#inFlightBytes -= sizeBytes;
       this.#onChange();
-      if (!this.#inFlight.delete(proposal)) return;
+      if (!this.#inFlight.delete(number)) return;
       if (outcome.kind !== "applied") {
         const code = outcome.code === "leadershipLost" ? "noLeader" : outcome.code;
         this.end({ code, leaderId: outcome.leaderId });
@@ -143,7 +144,7 @@ export class EntryChain {
       } else if (tookEffect(outcome.result)) {
         if (step === "outcome") this.#uncommittedCount -= 1;
       } else if (this.endedBy === null && isAbandoned(session)) {
-        this.#skipped = [proposal, ...this.#inFlight, ...this.#skipped];
+        this.#skipped = [proposal, ...this.#inFlight.values(), ...this.#skipped];
         return this.#inFlight.clear();
       } else if (step !== "retry") this.end();
       sender?.done(outcome);
