@@ -77,8 +77,8 @@ async function measureRates(clone: string): Promise<Record<string, number>> {
     for (const kind of ["command", "query"]) {
       await load(nodes, kind, 64, 2500);
       for (const callers of [256, 1]) {
-        // Commands run long enough to pay for their merges.
-        const durationMs = kind === "command" && callers > 1 ? 12_000 : 2500;
+        // Commands run long enough to pay for their merges, which come after 60,000 of them.
+        const durationMs = kind === "command" && callers > 1 ? 30_000 : 2500;
         rates[`${kind}-${callers}`] = await load(nodes, kind, callers, durationMs);
       }
     }

@@ -94,15 +94,15 @@ test("state machine: a growing state is reported as nearly full before it is ful
   assert.equal(eventTexts(cluster, cluster.leader?.host ?? "", /nearly full/u).length, 1);
 });
 
-test("state machine: a change that is far from the limit is measured after ten seconds", async (scene) => {
+test("state machine: a change that is far from the limit is measured after forty seconds", async (scene) => {
   const cluster = new ListCluster(scene);
   await scene.start(cluster);
   const sizeKb = () => Math.round((cluster.leader?.status()?.stateMachineBytes ?? -1000) / 1000);
   await cluster.apply("fill", 5000);
-  await scene.runFor(11_000);
+  await scene.runFor(41_000);
   assert.equal(sizeKb(), 5);
   await cluster.apply("drop");
-  await scene.runFor(5000);
+  await scene.runFor(35_000);
   assert.equal(sizeKb(), 5);
   await scene.runFor(6000);
   assert.equal(sizeKb(), 0);

@@ -1,4 +1,3 @@
-import type { StateJournal } from "../../handlers/state-journal.ts";
 import { bytesAgainstQuota, MACHINE_QUOTA_FACTOR } from "../../kv/state/store-limits.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { ServiceDependencies } from "../member-parts.ts";
@@ -66,9 +65,10 @@ export class JournalCompactor {
     if (journal === null || this.#isBusy || this.#isStopped) return;
     const nowMs = clock.nowMs();
     if (journal.effectsBytes === 0) this.#upToDateAtMs = nowMs;
-    const isOld =
-      nowMs - this.#upToDateAtMs > UNMERGED_MAX_MS * Math.ceil(journal.imageBytes / 2 ** 20);
-    if (!isOld && journal.effectsBytes <= this.#thresholdBytes(journal)) return;
+    const costBytes = Math.max(EFFECTS_MIN_BYTES, journal.imageBytes);
+    const isOld = nowMs - this.#upToDateAtMs > (UNMERGED_MAX_MS * costBytes) / 2 ** 20;
+    const thresholdBytes = Math.min(costBytes, Math.max(0, this.#roomBytes / 2));
+    if (!isOld && journal.effectsBytes <= thresholdBytes) return;
     this.#isBusy = true;
     const [{ end }, wasFull] = [journal, this.isFull];
     store.machine?.runner?.compact(journal.state, (image) => {
@@ -100,9 +100,5 @@ export class JournalCompactor {
     const { store, config } = this.#node;
     const { storeLimits } = config;
     return (storeLimits.maxBytes - bytesAgainstQuota(store, storeLimits)) / MACHINE_QUOTA_FACTOR;
-  }
-
-  #thresholdBytes({ imageBytes }: StateJournal): number {
-    return Math.min(Math.max(EFFECTS_MIN_BYTES, imageBytes), Math.max(0, this.#roomBytes / 2));
   }
 }
