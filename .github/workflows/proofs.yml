@@ -25,6 +25,7 @@ jobs:
           - etcd-sessions
           - fuzz
           - chaos
+          - power-cut
           - exhaustion
           - full-queue
           - large-state
@@ -53,7 +54,7 @@ jobs:
         run: >-
           sudo apt-get update && sudo apt-get install -y --no-install-recommends
           debian-archive-keyring debootstrap etcd-client etcd-server faketime nftables prometheus
-          strace systemd-container tmux
+          strace systemd-container tmux xfsprogs
       - run: npm run build
       # Namespaces, cgroups and small disks need root.
       - run: sudo env "PATH=$PATH" npm run prove -- ${{ matrix.proof }}

@@ -13,7 +13,7 @@ export interface Proof {
   readonly name: string;
   readonly description: string;
   readonly whole: Run;
-  /** A shorter run, selected by `seed`. Absent if the proof needs an idle machine, or large downloads. */
+  /** A shorter run, selected by `seed`. Absent if the proof needs an idle machine, root, or large downloads. */
   readonly part?: (seed: string) => Run;
   /** Whether the shorter run leaves cores idle, so that the simulator can run at the same time. */
   readonly isPartLight?: boolean;
@@ -117,6 +117,12 @@ export const PROOFS: readonly Proof[] = [
       "real processes under every fault that this machine allows; the history is checked",
     whole: { minutes: 11, command: ["chaos.ts", "--minutes", "10"] },
     part: (seed) => ({ minutes: 3.5, command: ["chaos.ts", "--minutes", "3", "--seed", seed] }),
+  },
+  {
+    name: "power-cut",
+    description:
+      "power cuts of all members on ext4 and XFS lose no acknowledged put or command; without syncs they do",
+    whole: { minutes: 1.5, command: ["power-cut.ts"] },
   },
   {
     name: "exhaustion",
