@@ -9,6 +9,7 @@ import { existsSync, writeFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { type ApplicationPlan, benchApplication } from "./bench/application.ts";
 import { CeilingSystem } from "./bench/ceiling-system.ts";
+import { benchCloud, type CloudPlan } from "./bench/cloud/cloud-bench.ts";
 import { cloneAt } from "./bench/commit-clone.ts";
 import { EtcdApiSystem } from "./bench/etcd-api-system.ts";
 import { EtcdSystem } from "./bench/etcd-system.ts";
@@ -47,6 +48,8 @@ ${NAMES.join(" ")}
                     put-256, and 4 rounds
   --application     instead, measure a custom state machine's commands and queries beside puts and
                     gets, from 256 clients on one cluster
+  --cloud           instead, compare with etcd on emulated network disks, between regions, and while
+                    disks pause or the leader freezes; needs root, and takes 2 minutes a round
   --secure          run this clone with TLS and permission checks, under an ordinary user's load,
                     and compare it with itself in plaintext
   --etcd-api        load each clone through its etcd API, with the same Go client as etcd; only this
@@ -66,6 +69,7 @@ ${NAMES.join(" ")}
   npm run bench -- put-256 txn get-256 create --etcd-api --against etcd
   npm run bench -- watch lock --against etcd --against HEAD~1 --rounds 1
   npm run bench -- --follower HEAD~1
+  npm run bench -- --cloud
 
 A ratio above 1 means that this clone is better. Compare only figures from the same run. A
 workload takes about 15 s for each system and round. steady and quiet send a mix of requests at a
@@ -91,13 +95,14 @@ interface FollowerOptions extends FollowerPlan {
 }
 
 /** Returns null for `--help`. @throws UsageError */
-function readArguments(): BenchOptions | FollowerOptions | ApplicationPlan | null {
+function readArguments(): BenchOptions | FollowerOptions | ApplicationPlan | CloudPlan | null {
   const { values, positionals } = parseOptions({
     allowPositionals: true,
     options: {
       against: { type: "string", multiple: true, default: [] },
       follower: { type: "string" },
       application: { type: "boolean", default: false },
+      cloud: { type: "boolean", default: false },
       secure: { type: "boolean", default: false },
       "etcd-api": { type: "boolean", default: false },
       rounds: { type: "string" },
@@ -123,11 +128,9 @@ function readArguments(): BenchOptions | FollowerOptions | ApplicationPlan | nul
     tables,
     json !== undefined,
   ].includes(true);
-  if (values.application) {
-    if (compares || positionals.length > 0 || values.follower !== undefined) {
-      throw new UsageError("--application takes only --rounds and --base-port");
-    }
-    return { clone: ROOT, basePort, rounds: wholeNumber("rounds", values.rounds ?? "3", 1) };
+  if (values.application || values.cloud) {
+    const hasMore = compares || positionals.length > 0 || values.follower !== undefined;
+    return fixedPlan(values, hasMore, basePort);
   }
   if (values.follower !== undefined) {
     if (compares) throw new UsageError("--follower takes only workloads, --rounds and --base-port");
@@ -153,6 +156,21 @@ function readArguments(): BenchOptions | FollowerOptions | ApplicationPlan | nul
     printsTables: values.tables,
     file: values.json ?? null,
   };
+}
+
+/** For the modes that have their own workloads. `hasMore`: others, or a comparison, were given. */
+function fixedPlan(
+  flags: { application: boolean; cloud: boolean; rounds?: string | undefined },
+  hasMore: boolean,
+  basePort: number,
+): ApplicationPlan | CloudPlan {
+  if (hasMore || (flags.application && flags.cloud)) {
+    throw new UsageError(
+      `--${flags.cloud ? "cloud" : "application"} takes only --rounds and --base-port`,
+    );
+  }
+  const plan = { basePort, rounds: wholeNumber("rounds", flags.rounds ?? "3", 1) };
+  return flags.cloud ? { ...plan, script: import.meta.filename } : { ...plan, clone: ROOT };
 }
 
 function followerRounds(given = "4"): number {
@@ -240,6 +258,7 @@ async function main(): Promise<number> {
   const options = readArguments();
   if (options === null) return printHelp(HELP);
   if ("theirs" in options) return await benchFollowers(options);
+  if ("script" in options) return await benchCloud(options);
   if ("clone" in options) {
     process.stdout.write(`${await benchApplication(options)}\n`);
     return 0;

@@ -2,10 +2,10 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { startRealEtcd } from "../etcd/real-etcd.ts";
+import { type MemberHost, startRealEtcd } from "../etcd/real-etcd.ts";
 import { Testbed } from "../etcd/testbed.ts";
 import { buildGoLoad, goLoadCommand, checkGoLoadTools } from "./go-load.ts";
-import type { RunningSystem, System } from "./system.ts";
+import type { HostedCluster, RunningSystem, System } from "./system.ts";
 import type { Workload } from "./workloads.ts";
 import { requireFreePorts } from "../terminal/own-ports.ts";
 
@@ -30,17 +30,21 @@ export class EtcdSystem implements System {
     return operation !== "failover";
   }
 
-  async start(): Promise<RunningSystem> {
+  async start(hosts: readonly MemberHost[] = []): Promise<RunningSystem & HostedCluster> {
     buildGoLoad();
     const folder = mkdtempSync(join(tmpdir(), "quorate-bench-etcd-"));
     await requireFreePorts(this.#basePort, 6);
     const testbed = new Testbed(folder, this.#basePort);
-    const urls = await startRealEtcd(testbed, { size: 3, flags: "--log-level error" });
+    const urls = await startRealEtcd(testbed, { size: 3, flags: "--log-level error", hosts });
     const endpoints = urls.map((url) => new URL(url).host).join(",");
     return {
       pids: () => {
         const pids = urls.map((_, at) => testbed.servers.pid(`etcd${at + 1}`));
         return [...pids.splice(leaderIndex(testbed, endpoints), 1), ...pids];
+      },
+      findLeader: () => {
+        const at = leaderIndex(testbed, endpoints);
+        return Promise.resolve({ at, pid: testbed.servers.pid(`etcd${at + 1}`) });
       },
       loadCommand: (workload) => goLoadCommand(endpoints, workload),
       stop: async () => {

@@ -3,6 +3,7 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { USER_ENVIRONMENT } from "@quorate/testkit/user-environment";
+import { isIsolated } from "../chaos/isolation.ts";
 import type { Workload } from "./workloads.ts";
 import { LISTED_KEYS, STORED_KEYS, WATCHED_PER_SECOND, WATCHERS } from "./workloads.ts";
 
@@ -12,7 +13,8 @@ const GO_PATH = "/usr/share/gocode";
 const INSTALL =
   "apt-get install etcd-server etcd-client golang-go golang-etcd-server-dev   (and stop its service)";
 
-let isBuilt = false;
+/** A process in namespaces has no build cache of Go, so its parent builds for it. */
+let isBuilt = isIsolated();
 
 /** Why the load generator or one of `programs` cannot run on this machine, or null if all can. */
 export function checkGoLoadTools(...programs: readonly string[]): string | null {

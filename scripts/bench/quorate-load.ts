@@ -20,9 +20,13 @@ const endpoints = addresses.split(",");
 const access = credentials === undefined ? {} : { credentials };
 const operations = new Operations(clientModule, workload);
 
+const newClient: BenchConnection["newClient"] = () =>
+  new clientModule.QuorateClient({ endpoints, timeoutMs: 30_000, ...access });
+
 /** As with etcd's client, a connection reads from one node. */
 const pool = Array.from({ length: connections }, (_, at): BenchConnection => ({
-  client: new clientModule.QuorateClient({ endpoints, timeoutMs: 30_000, ...access }),
+  client: newClient(),
+  newClient,
   endpoint: endpoints[at % endpoints.length] ?? "",
 }));
 

@@ -12,6 +12,8 @@ const READ_KEY = keyOf(0);
 export interface BenchConnection {
   readonly client: Library.QuorateClient;
   readonly endpoint: string;
+  /** Makes another client with the same options. */
+  readonly newClient: () => Library.QuorateClient;
 }
 
 export class Operations {
@@ -50,10 +52,13 @@ export class Operations {
     );
   }
 
-  request({ client, endpoint }: BenchConnection, number: number): Promise<unknown> {
+  request({ client, endpoint, newClient }: BenchConnection, number: number): Promise<unknown> {
     switch (this.#operation) {
       case "put":
+      case "retriedPut":
         return client.put(keyOf(number), this.#value);
+      case "firstPut":
+        return this.#putAndClose(newClient(), keyOf(number));
       case "get":
         return client.get(READ_KEY);
       case "getStale":
@@ -109,6 +114,11 @@ export class Operations {
     for await (const { events } of watch) {
       for (const { kv } of events) this.#unseenBytes -= kv.value.length;
     }
+  }
+
+  async #putAndClose(client: Library.QuorateClient, key: string): Promise<void> {
+    // Closing is no part of the put's latency.
+    await client.put(key, this.#value).finally(() => void client.close());
   }
 
   async #putWatched(client: Library.QuorateClient, key: string): Promise<void> {

@@ -35,6 +35,12 @@ export interface RunningSystem {
   stop(): Promise<void>;
 }
 
+/** A fresh cluster on emulated hosts. */
+export interface HostedCluster extends Pick<RunningSystem, "loadCommand" | "stop"> {
+  /** The index of the leader's host, and its process id. */
+  findLeader(): Promise<{ at: number; pid: number }>;
+}
+
 export interface System {
   readonly name: string;
   /** Why the system cannot run on this machine and how to fix that, or null if it can. */

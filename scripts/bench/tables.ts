@@ -2,7 +2,7 @@ import { median, computeRatio, computeScore, formatRatio } from "./report.ts";
 import type { Measurement } from "./run.ts";
 import { WORKLOADS } from "./workloads.ts";
 
-const LEGEND =
+export const LEGEND =
   "Each figure is the median of the rounds, and a ratio is the " +
   "quotient of its row. The range of the rounds follows it. Above 1, Quorate is better.";
 
@@ -39,7 +39,15 @@ function formatTable(
   });
   const headings = ["Quorate", "p99", theirs, "p99", "ratio"];
   if (hasApiColumn) headings.push("ratio through the etcd API");
-  return [["workload", ...headings], ["---", ...headings.map(() => "--:")], ...rows]
+  return formatMarkdown(["workload", ...headings], rows);
+}
+
+/** A table whose columns after the first hold figures. */
+export function formatMarkdown(
+  headings: readonly string[],
+  rows: readonly (readonly string[])[],
+): string {
+  return [headings, headings.map((_, at) => (at === 0 ? "---" : "--:")), ...rows]
     .map((cells) => `| ${cells.join(" | ")} |`)
     .join("\n");
 }

@@ -3,9 +3,14 @@ export interface Workload {
   readonly name: string;
   /** Its row in docs/reference/performance.md. */
   readonly title: string;
-  /** For `idle`, each "request" is a one-second pause. For `failover`, each kills the leader. */
+  /**
+   * For `idle`, each "request" is a one-second pause. For `failover`, each kills the leader. A
+   * `firstPut` comes from a new client, and a `retriedPut` survives the loss of the leader.
+   */
   readonly operation:
     | "put"
+    | "firstPut"
+    | "retriedPut"
     | "get"
     | "getStale"
     | "command"

@@ -1,5 +1,13 @@
 import { type Testbed, until } from "./testbed.ts";
 
+/** An emulated machine for one member. */
+export interface MemberHost {
+  readonly address: string;
+  /** The words before a command that runs there. */
+  readonly commandPrefix: readonly string[];
+  readonly dataFolder: string;
+}
+
 interface RealEtcdOptions {
   readonly name?: string;
   readonly size?: number;
@@ -7,23 +15,27 @@ interface RealEtcdOptions {
   readonly flags?: string;
   /** What etcdctl needs to reach it, such as `--cacert`. */
   readonly clientFlags?: string;
+  /** By default, the members run on loopback. */
+  readonly hosts?: readonly MemberHost[];
 }
 
 /** Starts a real etcd, and returns its client URLs. Its members are the servers NAME1, NAME2, … */
 export async function startRealEtcd(
   testbed: Testbed,
-  { name = "etcd", size = 1, flags = "", clientFlags = "" }: RealEtcdOptions = {},
+  { name = "etcd", size = 1, flags = "", clientFlags = "", hosts = [] }: RealEtcdOptions = {},
 ): Promise<string[]> {
   const scheme = flags.includes("--cert-file") ? "https" : "http";
-  const members = Array.from({ length: size }, (_, at) => ({
-    id: `${name}${at + 1}`,
-    client: `${scheme}://127.0.0.1:${testbed.takePorts()}`,
-    peer: `http://127.0.0.1:${testbed.takePorts()}`,
-  }));
+  const members = Array.from({ length: size }, (_, at) => {
+    const id = `${name}${at + 1}`;
+    const host = hosts[at] ?? { address: "127.0.0.1", commandPrefix: [], dataFolder: `${id}.data` };
+    const client = `${scheme}://${host.address}:${testbed.takePorts()}`;
+    return { id, host, client, peer: `http://${host.address}:${testbed.takePorts()}` };
+  });
   const cluster = members.map(({ id, peer }) => `${id}=${peer}`).join(",");
-  for (const { id, client, peer } of members) {
+  for (const { id, host, client, peer } of members) {
     const args = [
-      `etcd --name ${id} --data-dir ${id}.data --initial-cluster ${cluster}`,
+      ...host.commandPrefix,
+      `etcd --name ${id} --data-dir ${host.dataFolder} --initial-cluster ${cluster}`,
       `--listen-client-urls ${client} --advertise-client-urls ${client}`,
       `--listen-peer-urls ${peer} --initial-advertise-peer-urls ${peer} ${flags}`,
     ];

@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/clientv3"
+	"go.etcd.io/etcd/pkg/logutil"
+	"go.uber.org/zap"
 )
 
 var (
@@ -39,7 +41,11 @@ var (
 func main() {
 	flag.Parse()
 	members := strings.Split(*endpoints, ",")
-	if *operation != "get" && *operation != "getStale" && *operation != "list" && *operation != "create" {
+	if *operation == "retriedPut" {
+		members = []string{followerOf(members)}
+		// The client would warn of each attempt that times out.
+		logutil.DefaultZapLoggerConfig.Level.SetLevel(zap.ErrorLevel)
+	} else if *operation != "get" && *operation != "getStale" && *operation != "list" && *operation != "create" {
 		members = []string{leaderOf(members)}
 	}
 	pool := make([]*clientv3.Client, *connections)
@@ -110,6 +116,13 @@ func leaderOf(members []string) string {
 	}
 	must(fmt.Errorf("none of %v leads", members))
 	return ""
+}
+
+func followerOf(members []string) string {
+	if leaderOf(members) == members[0] {
+		return members[1]
+	}
+	return members[0]
 }
 
 func processorUs() int64 {

@@ -71,6 +71,12 @@ func request(by user, number int64) (err error) {
 	switch *operation {
 	case "put":
 		_, err = by.client.Put(ctx, keyOf(number), value)
+	case "firstPut":
+		client := connect(by.client.Endpoints()[0])
+		_, err = client.Put(ctx, keyOf(number), value)
+		go client.Close()
+	case "retriedPut":
+		err = putWithRetries(by.client, keyOf(number))
 	case "get":
 		_, err = by.client.Get(ctx, readKey)
 	case "getStale":
@@ -134,6 +140,19 @@ func watch(client *clientv3.Client, options ...clientv3.OpOption) {
 			}
 		}
 	}()
+}
+
+// putWithRetries tries again every 100 ms, because a put that a follower has forwarded to a lost
+// leader is not answered. Quorate's client retries by itself.
+func putWithRetries(client *clientv3.Client, key string) error {
+	for began := time.Now(); ; {
+		attempt, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
+		_, err := client.Put(attempt, key, value)
+		cancel()
+		if err == nil || time.Since(began) > 30*time.Second {
+			return err
+		}
+	}
 }
 
 func putIfAbsent(client *clientv3.Client, key string) error {
