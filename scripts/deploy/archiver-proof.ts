@@ -122,7 +122,7 @@ async function underKubernetes(folder: string, basePort: number): Promise<void> 
     Promise.resolve(existsSync(directory)),
   );
   await archiveKey(terminal, admin, "127.0.0.1", "fourth");
-  await terminal.type(wipeSteps + fromDirectory.replace(" /archive ", ` ${directory} `));
+  await terminal.type(fromDirectory.replace(" /archive ", ` ${directory} `));
   assert.equal(await terminal.type(`${admin} get fourth --timeout 1m`), "archived\n");
   report("ok", "repeating the steps changes the target to a directory, which a pod restores");
 }
