@@ -9,6 +9,9 @@ import { SignalRelay } from "./signal-relay.ts";
 /** Processes that end sooner than this are not worth a message. */
 const SILENT_WAIT_MS = 1000;
 
+/** A program may handle any other signal in its ordinary work, so none is a reason to stop what it leaves. */
+const END_SIGNALS: readonly NodeJS.Signals[] = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"];
+
 export const GRACE_DEFAULT_MS = 5_000;
 
 interface JobOptions extends Omit<ChildOptions, "identifyingVariable"> {
@@ -79,7 +82,9 @@ export async function runJob(
   // Ctrl-C reaches both processes, and Node.js may report the program's exit first.
   await nextTurn();
   const wasSignalled = received.size > 0;
-  if (code === null || child.wasKilled() || wasSignalled || signal.aborted) {
+  const isInterrupted =
+    options.isPatient === true ? wasSignalled : END_SIGNALS.some((name) => received.has(name));
+  if (code === null || child.wasKilled() || isInterrupted || signal.aborted) {
     await relay.forwarded();
     if (options.isPatient === true) await waitPatiently(child, signal);
     // A second signal would cut short the cleanup that the first one began.
