@@ -112,7 +112,9 @@ async function measureRow(
 ): Promise<LoadFigures> {
   await cloud.setDelays(row.delays);
   const injectFault = await prepareFault(cloud, cluster, row);
-  const load = cluster.loadCommand({ name: row.title, title: row.title, ...row.load });
+  const load: [string, ...string[]] = [
+    ...cluster.loadCommand({ name: row.title, title: row.title, ...row.load }),
+  ];
   if (row.isClientDistant === true) load.unshift(...cloud.distantPrefix);
   const { figures, spent: injected } = await runLoad(load, () => {
     const injecting = sleep(FAULT_AFTER_MS).then(injectFault);
