@@ -82,9 +82,7 @@ export async function runJob(
   // Ctrl-C reaches both processes, and Node.js may report the program's exit first.
   await nextTurn();
   const wasSignalled = received.size > 0;
-  const isInterrupted =
-    options.isPatient === true ? wasSignalled : END_SIGNALS.some((name) => received.has(name));
-  if (code === null || child.wasKilled() || isInterrupted || signal.aborted) {
+  if (code === null || child.wasKilled() || isInterruptedBy(received, options) || signal.aborted) {
     await relay.forwarded();
     if (options.isPatient === true) await waitPatiently(child, signal);
     // A second signal would cut short the cleanup that the first one began.
@@ -100,6 +98,11 @@ export async function runJob(
     code: await child.ended,
     signalCode: first === undefined ? null : exitCode(null, first),
   };
+}
+
+function isInterruptedBy(received: ReadonlySet<NodeJS.Signals>, options: JobOptions): boolean {
+  if (options.isPatient === true) return received.size > 0;
+  return END_SIGNALS.some((name) => received.has(name));
 }
 
 async function waitPatiently(child: ChildCommand, signal: AbortSignal): Promise<void> {
