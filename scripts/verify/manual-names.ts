@@ -40,7 +40,13 @@ const THIRD_PARTY_NAMES = {
   etcdctl: ["--cacert", "--cert", "--cluster", "--dial-timeout", "--key", "--peer-urls"],
   deployment: ["--build", "--entrypoint", "--from-file", "--now", "--rm"],
   compose: ["--force-recreate", "--no-deps"],
-  kubectl: ["--cascade", "--delete-emptydir-data", "--replicas", "--server-side"],
+  kubectl: [
+    "--cascade",
+    "--delete-emptydir-data",
+    "--ignore-not-found",
+    "--replicas",
+    "--server-side",
+  ],
   system: ["F_FULLFSYNC", "NODE_EXTRA_CA_CERTS", "NODE_OPTIONS", "O_DIRECT", "TCP_NODELAY"],
 };
 
