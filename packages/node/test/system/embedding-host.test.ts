@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { test } from "node:test";
 import { promisify } from "node:util";
+import { GENEROUS_MS } from "@quorate/testkit/eventually";
 
 const EMBEDDING = JSON.stringify(new URL("../../../../dist/node.js", import.meta.url).href);
 
@@ -18,15 +19,17 @@ const FAILING_CLUSTER = `
   const apply = () => { applied += 1; throw new Error("halfway"); };
   const application = () => ({ apply, save: () => new Uint8Array(0), load() {} });
   const cluster = await startCluster({ size: 1, application });
-  const attempt = () => cluster.client.apply("", { timeoutMs: 300 }).then(() => "ok", () => "failed");`;
+  const attempt = (timeoutMs) => cluster.client.apply("", { timeoutMs }).then(() => "ok", () => "failed");`;
 
 test("embedding: a node failure reaches the host program's uncaughtException handler, and the node stays down", async () => {
   const printed = await runHost(`
     process.on("uncaughtException", (error) => console.log(error.name, error.cause.message));
     ${FAILING_CLUSTER}
-    const outcomes = [await attempt(), await attempt()];
+    const first = attempt(${GENEROUS_MS});
+    await new Promise((resolve) => process.once("uncaughtException", resolve));
+    const second = await attempt(300);
     await cluster.stop();
-    console.log(outcomes.join(), String(applied));`);
+    console.log([await first, second].join(), String(applied));`);
   assert.equal(printed, "ApplicationError halfway\nfailed,failed 1\n");
 });
 
@@ -35,7 +38,7 @@ test("embedding: an unhandled node failure terminates the host process", async (
     process.on("exit", () => rmSync(dirname(cluster.nodes[0].status().dataDirectory), { recursive: true }));
     import { rmSync } from "node:fs";
     import { dirname } from "node:path";
-    await attempt();`;
+    await attempt(${GENEROUS_MS});`;
   await assert.rejects(runHost(program), { code: 1, stderr: /apply\(\) threw Error: halfway/u });
 });
 
