@@ -23,6 +23,17 @@ function lastCode(log: string): unknown {
   return (JSON.parse(line) as Record<string, unknown>)["code"];
 }
 
+/** Retries a refused read, because a new leader refuses reads if its no-op is slow to commit. */
+async function read(address: string, key: string): Promise<Uint8Array | undefined> {
+  const reader = await RawClient.connect(address);
+  const { found } = await eventually(`${address} to serve a read`, async () => {
+    const reply = await reader.ask({ type: "Get", key: bytes(key), consistency: "linearizable" });
+    return reply.type === "GetReply" ? reply : null;
+  });
+  reader.close();
+  return found?.value;
+}
+
 // Rules: 61
 test("quorated: on SIGTERM, the leader transfers leadership and exits with code 0, losing no acknowledged write", async (t) => {
   const cluster = await Daemons.start(t, { size: 3 });
@@ -41,11 +52,7 @@ test("quorated: on SIGTERM, the leader transfers leadership and exits with code 
   assert.equal(handed?.["moved"], true, JSON.stringify(leader.log.slice(-6)));
   t.diagnostic(`exit ${Math.round(exitMs)} ms after SIGTERM; ${next.id} leads`);
   for (const { address } of cluster.nodes.filter((node) => node !== leader)) {
-    const reader = await RawClient.connect(address);
-    const get = await reader.ask({ type: "Get", key: bytes("hello"), consistency: "linearizable" });
-    assert.ok(get.type === "GetReply");
-    assert.deepEqual(get.found?.value, bytes("world"));
-    reader.close();
+    assert.deepEqual(await read(address, "hello"), bytes("world"));
   }
 });
 
@@ -81,11 +88,7 @@ test("quorated: a second signal during shutdown makes the daemon exit at once, w
   const [otherPort] = await freePorts(1);
   daemon.launch({ flags: ["--listen", `127.0.0.1:${otherPort}`] });
   await daemon.waitForLog(({ event }) => event === "electionWon");
-  const reader = await RawClient.connect(`127.0.0.1:${otherPort}`);
-  const get = await reader.ask({ type: "Get", key: bytes("k"), consistency: "linearizable" });
-  assert.ok(get.type === "GetReply");
-  assert.deepEqual(get.found?.value, bytes("v"));
-  reader.close();
+  assert.deepEqual(await read(`127.0.0.1:${otherPort}`, "k"), bytes("v"));
 });
 
 // Rules: 54

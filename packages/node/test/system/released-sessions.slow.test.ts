@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { QuorateClient } from "@quorate/client/lib";
 import { eventually } from "@quorate/testkit/eventually";
 import { releasedPrograms } from "@quorate/testkit/released-programs";
-import { localConfigs, startOne, startServers } from "../server/local-servers.ts";
+import { leaderOf, localConfigs, startOne, startServers } from "../server/local-servers.ts";
 
 for (const commit of ["787ceaa", "179b542"] as const) {
   const released = releasedPrograms(commit);
@@ -25,9 +25,16 @@ for (const commit of ["787ceaa", "179b542"] as const) {
       };
       const veteran = connect();
       await veteran.put("k", "before");
+      const { currentTerm } = first.status();
       await first.stop();
       rmSync(config.dataDirectory, { recursive: true });
-      await startOne(t, config);
+      // A slow sync can cost the first cluster an election, and the oldest client rejects a leader
+      // whose term is lower than one that it has seen. Each restart raises the term.
+      for (let bootstrap = true; ; bootstrap = false) {
+        const second = await leaderOf([await startOne(t, { ...config, bootstrap })]);
+        if (second.status().currentTerm >= currentTerm) break;
+        await second.stop();
+      }
 
       const newcomer = connect();
       for (const key of ["a", "b", "c"]) await newcomer.put(key, "newcomer");
