@@ -9,7 +9,7 @@ import { SignalRelay } from "./signal-relay.ts";
 /** Processes that end sooner than this are not worth a message. */
 const SILENT_WAIT_MS = 1000;
 
-/** A program may handle any other signal in its ordinary work, so none is a reason to stop what it leaves. */
+/** A program may handle any other signal in its ordinary work, and still succeed. */
 const END_SIGNALS: readonly NodeJS.Signals[] = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"];
 
 export const GRACE_DEFAULT_MS = 5_000;
@@ -82,7 +82,8 @@ export async function runJob(
   // Ctrl-C reaches both processes, and Node.js may report the program's exit first.
   await nextTurn();
   const wasSignalled = received.size > 0;
-  if (code === null || child.wasKilled() || isInterruptedBy(received, options) || signal.aborted) {
+  const isInterrupted = code === null || isInterruptedBy(received, code, options);
+  if (isInterrupted || child.wasKilled() || signal.aborted) {
     await relay.forwarded();
     if (options.isPatient === true) await waitPatiently(child, signal);
     // A second signal would cut short the cleanup that the first one began.
@@ -100,8 +101,13 @@ export async function runJob(
   };
 }
 
-function isInterruptedBy(received: ReadonlySet<NodeJS.Signals>, options: JobOptions): boolean {
-  if (options.isPatient === true) return received.size > 0;
+function isInterruptedBy(
+  received: ReadonlySet<NodeJS.Signals>,
+  code: number,
+  options: JobOptions,
+): boolean {
+  // If a signal kills the shell between npm and its worker, only npm's exit code shows it.
+  if (options.isPatient === true || code !== 0) return received.size > 0;
   return END_SIGNALS.some((name) => received.has(name));
 }
 

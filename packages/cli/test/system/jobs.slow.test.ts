@@ -170,20 +170,21 @@ test("lock and watch run a user's program", async (context) => {
   });
 
   await context.test(
-    "lock --grace: SIGUSR2 is no reason to stop a background process",
+    "lock --grace: after SIGUSR2, only a program that succeeds leaves a background process",
     async () => {
-      for (const [signal, survives] of [
-        ["SIGUSR2", true],
-        ["SIGHUP", false],
+      for (const [signal, code, survives] of [
+        ["SIGUSR2", 0, true],
+        ["SIGUSR2", 1, false],
+        ["SIGHUP", 0, false],
       ] as const) {
         writeFileSync(file, "");
         const server = `trap "" USR2 HUP; sleep 60 >/dev/null 2>&1 &`;
-        const script = `${server} trap "exit 0" USR2 HUP; echo $! > ${file}; ${LOOP}`;
+        const script = `${server} trap "exit ${code}" USR2 HUP; echo $! > ${file}; ${LOOP}`;
         const child = quorate.spawn(["lock", "l", "--grace", "100ms", "--", "sh", "-c", script]);
         const exited = once(child, "exit");
         await until("the server to start", () => told() !== "", 10);
         child.kill(signal);
-        assert.deepEqual(await exited, [0, null]);
+        assert.deepEqual(await exited, [code, null]);
         const isRunning = observeProcess(Number(told())) !== null;
         if (isRunning) process.kill(Number(told()), "SIGKILL");
         assert.equal(isRunning, survives);
