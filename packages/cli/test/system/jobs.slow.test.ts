@@ -193,7 +193,7 @@ test("lock and watch run a user's program", async (context) => {
   );
 
   await context.test(
-    "lock --grace: only an undisturbed program leaves background processes",
+    "lock --grace: a killed program leaves no background processes, unlike one that exits",
     async () => {
       const script = `sleep 60 >/dev/null 2>&1 & echo $! > ${file}`;
       const killed = await quorate.runApart([

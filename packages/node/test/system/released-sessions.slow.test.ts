@@ -28,8 +28,8 @@ for (const commit of ["787ceaa", "179b542"] as const) {
       const { currentTerm } = first.status();
       await first.stop();
       rmSync(config.dataDirectory, { recursive: true });
-      // A slow sync can cost the first cluster an election, and the oldest client rejects a leader
-      // whose term is lower than one that it has seen. Each restart raises the term.
+      // A slow sync can cost the first cluster an election, and these old clients reject a leader
+      // whose term is lower than one that they have seen. Each restart raises the term.
       for (let bootstrap = true; ; bootstrap = false) {
         const second = await leaderOf([await startOne(t, { ...config, bootstrap })]);
         if (second.status().currentTerm >= currentTerm) break;
