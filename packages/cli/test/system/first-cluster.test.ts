@@ -173,12 +173,12 @@ test("a local cluster loses no acknowledged write through leader kills and resta
   await context.test(
     "the 'move-leader', 'restart' and 'stop' commands work without losing data",
     async () => {
-      const before = await quorate.status();
-      const follower = before.members.find(({ id }) => id !== before.leader)?.id ?? "";
-      assert.match(
-        await quorate.succeed("move-leader", follower),
-        new RegExp(`✓ ${follower} leads`, "u"),
-      );
+      await until("a transfer that ends within its election timeout", async () => {
+        const before = await quorate.status();
+        const follower = before.members.find(({ id }) => id !== before.leader)?.id ?? "";
+        const { code, stdout } = await quorate.run(["move-leader", follower]);
+        return code === 0 && stdout.includes(`✓ ${follower} leads`);
+      });
       await quorate.succeed("restart", "leader");
       await quorate.succeed("status", "--wait", "healthy", "--timeout", "20s");
       assert.match(await quorate.succeed("stop", "n2"), /^Stopped n2 \(pid \d+\)\.\n$/u);

@@ -77,8 +77,7 @@ test("one reachable node is enough for writes, status and the dashboard", async 
     };
 
   await run("status", "--wait", "healthy");
-  // It fails if n2 leads already.
-  await quorate.run(["move-leader", "n2", "--endpoints", endpoint]);
+  await quorate.makeLeader("n2", "--endpoints", endpoint, "--timeout", "30s");
   await run("status", "--wait", "healthy");
   await run("put", "colour", "blue");
   assert.match(await run("get", "colour"), /blue/u);
@@ -146,7 +145,7 @@ test("clients and CLI commands work through a load balancer, whichever node the 
   const run = (endpoints: string, ...args: string[]): Promise<string> =>
     quorate.succeed(...args, "--endpoints", endpoints, "--timeout", "30s");
   await run(await balancerFromN3(), "status", "--wait", "healthy");
-  await quorate.run(["move-leader", "n1", "--endpoints", direct]);
+  await quorate.makeLeader("n1", "--endpoints", direct, "--timeout", "30s");
 
   await t.test(
     "a fault injected through a load balancer is applied only to the named node",

@@ -9,6 +9,7 @@ import { text } from "node:stream/consumers";
 import type { TestContext } from "node:test";
 import { fileURLToPath } from "node:url";
 
+import { until } from "@quorate/testkit/eventually";
 import { claimPorts } from "@quorate/testkit/free-ports";
 import { killOnExit, onProcessExit } from "@quorate/testkit/process-exit";
 import { findFreeBasePort } from "../../src/local-cluster/processes/ports.ts";
@@ -145,8 +146,16 @@ export class LocalQuorate {
     return this.succeed("up", "--base-port", String(this.basePort), ...more);
   }
 
-  async status(): Promise<ClusterStatus> {
-    return JSON.parse(await this.succeed("status", "-o", "json")) as ClusterStatus;
+  async status(...flags: readonly string[]): Promise<ClusterStatus> {
+    return JSON.parse(await this.succeed("status", "-o", "json", ...flags)) as ClusterStatus;
+  }
+
+  /** Retries until `id` leads: a transfer has one election timeout, which a slow sync can outlast. */
+  async makeLeader(id: string, ...flags: readonly string[]): Promise<void> {
+    await until(`${id} to lead`, async () => {
+      await this.run(["move-leader", id, ...flags]);
+      return (await this.status(...flags)).leader === id;
+    });
   }
 
   nodeDirectory(id: string, cluster = "demo"): string {

@@ -18,7 +18,7 @@ test("when the data files of all running nodes are deleted, 'snapshot save --sta
   };
   const ask = (path: string): Promise<Response> => fetch(`http://127.0.0.1:${httpPort}/${path}`);
 
-  await quorate.run(["move-leader", "n1"]);
+  await quorate.makeLeader("n1");
   await lose("n1");
   await quorate.succeed("put", "order", "paid", "--timeout", "1m");
   assert.equal((await ask("livez")).status, 200, "a restart would destroy its memory");

@@ -7,7 +7,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 
-import { until } from "@quorate/testkit/eventually";
+import { eventually, until } from "@quorate/testkit/eventually";
 import { initialProgress } from "../../src/archive/writer/archiver-ports.ts";
 import { metricsText } from "../../src/archive/writer/metrics-server.ts";
 import { LocalQuorate } from "./local-quorate.ts";
@@ -82,7 +82,11 @@ test("every alert has a runbook, whose commands work as printed", async (t) => {
   const httpPort = quorate.basePort + 10;
   shell.addProgram("curl", curl(httpPort));
   const type = async (command: string): Promise<string> => {
-    const { code, stdout, stderr } = await shell.run(command);
+    const { code, stdout, stderr } = await eventually(command, async () => {
+      const ended = await shell.run(command);
+      // A slow sync can outlast the one election timeout that a transfer has.
+      return command === "quorate move-leader" && ended.code !== 0 ? null : ended;
+    });
     assert.equal(code, 0, `${command}\n${stdout}${stderr}`);
     return stdout;
   };
@@ -104,7 +108,7 @@ test("every alert has a runbook, whose commands work as printed", async (t) => {
   }
   await checkNames(httpPort);
 
-  if ((await quorate.status()).leader === "n3") await quorate.succeed("move-leader");
+  await quorate.makeLeader("n1");
   for (const { cause, status = /^/u, runbooks } of INCIDENTS) {
     for (const words of cause) await quorate.succeed(...words.split(" "), "--timeout", "1m");
     await until(String(status), async () => status.test(await quorate.succeed("status")));

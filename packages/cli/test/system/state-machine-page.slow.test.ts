@@ -117,11 +117,6 @@ test(`${PAGE}: a hold expires, also if the loop was waiting for a later one`, as
   assert.deepEqual(await runApplication(t, program, 0), [0, "", ""]);
 });
 
-/** `move-leader` refuses a node that leads already. */
-async function stepsToLead(quorate: LocalQuorate, id: string): Promise<string[]> {
-  return (await quorate.status()).leader === id ? [] : [`move-leader ${id}`];
-}
-
 test("up --app: the application keeps working through faults, restarts, a recovery and a restore", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 4);
   await quorate.up("--app", LEDGER);
@@ -138,11 +133,14 @@ test("up --app: the application keeps working through faults, restarts, a recove
   await quorate.succeed("down");
   rmSync(join(quorate.stateHome, "quorate/demo/cluster.json"));
   await play("up");
-  await play(...(await stepsToLead(quorate, "n1")));
+  await quorate.makeLeader("n1");
+  await transfer();
   await quorate.succeed("kill", "n2", "n3");
   const plan = /(?<=--apply )\w+/u.exec(await quorate.succeed("recover"))?.[0];
   await play(`recover --apply ${plan} --lost n2,n3`);
-  await play("add-node", "move-leader n4");
+  await quorate.succeed("add-node");
+  await quorate.makeLeader("n4");
+  await transfer();
   await play(`snapshot save ${backup}`, `up --fresh -y --from ${backup}`);
   await quorate.succeed(...HEALTHY);
 });
