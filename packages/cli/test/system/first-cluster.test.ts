@@ -7,7 +7,7 @@ import { test } from "node:test";
 
 import { until } from "@quorate/testkit/eventually";
 import { stateOfProcess } from "../../src/process/process-identity.ts";
-import { LocalQuorate, PROGRAM } from "./local-quorate.ts";
+import { LATE_TRANSFER, LocalQuorate, PROGRAM } from "./local-quorate.ts";
 
 interface DatabaseRow {
   readonly [column: string]: unknown;
@@ -174,10 +174,16 @@ test("a local cluster loses no acknowledged write through leader kills and resta
     "the 'move-leader', 'restart' and 'stop' commands work without losing data",
     async () => {
       await until("a transfer that ends within its election timeout", async () => {
+        await quorate.succeed("status", "--wait", "healthy", "--timeout", "20s");
         const before = await quorate.status();
         const follower = before.members.find(({ id }) => id !== before.leader)?.id ?? "";
-        const { code, stdout } = await quorate.run(["move-leader", follower]);
-        return code === 0 && stdout.includes(`✓ ${follower} leads`);
+        const { code, stdout, stderr } = await quorate.run(["move-leader", follower]);
+        // Any node can win if the target's election times out.
+        const hadSecondElection = Number((await quorate.status()).term) > Number(before.term) + 1;
+        if (hadSecondElection || LATE_TRANSFER.test(stderr)) return false;
+        assert.equal(code, 0, stderr);
+        assert.match(stdout, new RegExp(`✓ ${follower} leads`, "u"));
+        return true;
       });
       await quorate.succeed("restart", "leader");
       await quorate.succeed("status", "--wait", "healthy", "--timeout", "20s");

@@ -35,6 +35,9 @@ const NEEDS_OWN_PROCESS: ReadonlySet<string> = new Set(
   ["dash", "check-history"].concat("up", "start", "add-node", "verify"),
 );
 
+/** The errors of a leadership transfer that outlasted its election timeout, as after a slow sync. */
+export const LATE_TRANSFER = /has not taken over within|the leader was elected again/u;
+
 /** One node in the output of `status -o json`. */
 interface StatusMember {
   readonly id: string;
@@ -150,10 +153,11 @@ export class LocalQuorate {
     return JSON.parse(await this.succeed("status", "-o", "json", ...flags)) as ClusterStatus;
   }
 
-  /** Retries until `id` leads: a transfer has one election timeout, which a slow sync can outlast. */
+  /** Moves the leadership to `id`, and retries a late transfer. */
   async makeLeader(id: string, ...flags: readonly string[]): Promise<void> {
     await until(`${id} to lead`, async () => {
-      await this.run(["move-leader", id, ...flags]);
+      const { code, stderr } = await this.run(["move-leader", id, ...flags]);
+      if (code !== 0 && !stderr.includes("already the leader")) assert.match(stderr, LATE_TRANSFER);
       return (await this.status(...flags)).leader === id;
     });
   }

@@ -10,7 +10,7 @@ import { test } from "node:test";
 import { eventually, until } from "@quorate/testkit/eventually";
 import { initialProgress } from "../../src/archive/writer/archiver-ports.ts";
 import { metricsText } from "../../src/archive/writer/metrics-server.ts";
-import { LocalQuorate } from "./local-quorate.ts";
+import { LATE_TRANSFER, LocalQuorate } from "./local-quorate.ts";
 import { ManualShell } from "./manual-shell.ts";
 import { REPOSITORY, shellExamplesOf } from "./manual.ts";
 
@@ -84,8 +84,7 @@ test("every alert has a runbook, whose commands work as printed", async (t) => {
   const type = async (command: string): Promise<string> => {
     const { code, stdout, stderr } = await eventually(command, async () => {
       const ended = await shell.run(command);
-      // A slow sync can outlast the one election timeout that a transfer has.
-      return command === "quorate move-leader" && ended.code !== 0 ? null : ended;
+      return LATE_TRANSFER.test(ended.stderr) ? null : ended;
     });
     assert.equal(code, 0, `${command}\n${stdout}${stderr}`);
     return stdout;

@@ -28,7 +28,10 @@ async function read(address: string, key: string): Promise<Uint8Array | undefine
   const reader = await RawClient.connect(address);
   const { found } = await eventually(`${address} to serve a read`, async () => {
     const reply = await reader.ask({ type: "Get", key: bytes(key), consistency: "linearizable" });
-    return reply.type === "GetReply" ? reply : null;
+    if (reply.type === "GetReply") return reply;
+    assert.ok(reply.type === "ErrorReply");
+    assert.match(reply.code, /^(?:noLeader|leadershipLost)$/u);
+    return null;
   });
   reader.close();
   return found?.value;
