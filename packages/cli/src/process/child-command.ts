@@ -9,6 +9,7 @@ import { visibleText } from "@quorate/wire/text";
 import { formatDuration } from "../shell/durations.ts";
 import { CommandError } from "../shell/errors.ts";
 import type { Environment } from "../shell/environment.ts";
+import { JobMark } from "./job-mark.ts";
 
 /** Interval between checks for whether the processes have exited. It grows, as a wait can take hours. */
 const POLL_INTERVAL_MS = 50;
@@ -25,11 +26,6 @@ export interface ChildOptions {
   readonly input: Uint8Array | null;
   /** Runs the child in its own process group, so that a signal also reaches its descendants. */
   readonly isDetached: boolean;
-  /**
-   * An entry of `environment`, written as `NAME=value`, that is unique to this command. The
-   * command's descendants inherit the variable, so they can be recognized by their environment.
-   */
-  readonly identifyingVariable?: string;
 }
 
 /** A command that the user passed after `--`. */
@@ -40,11 +36,10 @@ export class ChildCommand {
   readonly #isDetached: boolean;
   readonly #tree: ProcessTree | null;
 
-  private constructor(child: ChildProcess, { isDetached, identifyingVariable }: ChildOptions) {
+  private constructor(child: ChildProcess, isDetached: boolean, mark: JobMark) {
     this.#child = child;
     this.#isDetached = isDetached;
-    this.#tree =
-      child.pid === undefined ? null : new ProcessTree(child.pid, identifyingVariable ?? null);
+    this.#tree = child.pid === undefined ? null : new ProcessTree(child.pid, mark);
     this.ended = once(child, "exit").then(([code, signal]) => exitCode(code, signal));
   }
 
@@ -52,13 +47,17 @@ export class ChildCommand {
   static async start(commandArgs: readonly string[], options: ChildOptions): Promise<ChildCommand> {
     const [file = "", ...args] = commandArgs;
     const { environment, input, isDetached } = options;
+    const mark = new JobMark();
+    using cleanup = new DisposableStack();
+    // A session of its own identifies a job well enough.
+    const descriptors = isDetached ? [] : mark.openDescriptors(cleanup);
     try {
       const child = spawn(file, args, {
-        env: environment,
+        env: { ...environment, ...mark.environment },
         detached: isDetached,
-        stdio: [input === null ? "inherit" : "pipe", "inherit", "inherit"],
+        stdio: [input === null ? "inherit" : "pipe", "inherit", "inherit", ...descriptors],
       });
-      const command = new ChildCommand(child, options);
+      const command = new ChildCommand(child, isDetached, mark);
       command.ended.catch(() => undefined);
       // The command may exit without reading its input.
       child.stdin?.on("error", () => undefined);
@@ -190,17 +189,13 @@ interface RunningProcess {
  */
 class ProcessTree {
   readonly #pid: number;
-  readonly #identifyingVariable: string | null;
+  readonly #mark: JobMark;
   /** Start times by pid. Once seen, a process stays in the tree even after its parent exits. */
   readonly #startTimeByPid: Map<number, string> = new Map();
 
-  /**
-   * `identifyingVariable` is an environment variable, as `NAME=value`, that only these processes
-   * have. On Linux, it is used to find descendants whose parent has exited.
-   */
-  constructor(pid: number, identifyingVariable: string | null) {
+  constructor(pid: number, mark: JobMark) {
     this.#pid = pid;
-    this.#identifyingVariable = identifyingVariable;
+    this.#mark = mark;
   }
 
   /**
@@ -217,7 +212,7 @@ class ProcessTree {
           groupId === this.#pid ||
           sessionId === this.#pid ||
           this.#startTimeByPid.get(pid) === startTime ||
-          (sessionId === ownSessionId && this.#hasIdentifyingVariable(pid)),
+          (sessionId === ownSessionId && this.#mark.isOn(pid)),
       ),
     );
     const children = Map.groupBy(processes, ({ parentPid }) => parentPid);
@@ -228,18 +223,6 @@ class ProcessTree {
     }
     return [...tree];
   }
-
-  #hasIdentifyingVariable(pid: number): boolean {
-    return (
-      this.#identifyingVariable !== null &&
-      readProcFile(pid, "environ").split("\0").includes(this.#identifyingVariable)
-    );
-  }
-}
-
-/** Returns "" if the process has exited or the file is not readable. */
-function readProcFile(pid: number, file: string): string {
-  return tryOrDefault(() => readFileSync(`/proc/${pid}/${file}`, "utf8"), "");
 }
 
 function listProcesses(): RunningProcess[] {
@@ -251,7 +234,7 @@ function listProcessesFromProc(): RunningProcess[] {
     .map(Number)
     .filter(Number.isInteger);
   return pids.flatMap((pid) => {
-    const text = readProcFile(pid, "stat");
+    const text = tryOrDefault(() => readFileSync(`/proc/${pid}/stat`, "utf8"), "");
     // The program's name is in parentheses, and may itself contain spaces and parentheses. So count
     // the fields from the last ")".
     const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");

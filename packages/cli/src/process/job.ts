@@ -1,4 +1,3 @@
-import { randomUUID } from "node:crypto";
 import { addAbortListener } from "node:events";
 import { setImmediate as nextTurn } from "node:timers/promises";
 
@@ -14,7 +13,7 @@ const END_SIGNALS: readonly NodeJS.Signals[] = ["SIGINT", "SIGTERM", "SIGHUP", "
 
 export const GRACE_DEFAULT_MS = 5_000;
 
-interface JobOptions extends Omit<ChildOptions, "identifyingVariable"> {
+interface JobOptions extends ChildOptions {
   /** How long a job that is being stopped has after each signal. */
   readonly graceMs: number;
   /**
@@ -60,15 +59,8 @@ export async function runJob(
     }),
   );
   const { received } = relay;
-  // The name is unique, so that a job within this one does not overwrite the variable.
-  const marker = `QUORATE_JOB_${randomUUID().replaceAll("-", "")}`;
   const child = await relay.start(() =>
-    ChildCommand.start(commandArgs, {
-      ...options,
-      isDetached,
-      environment: { ...options.environment, [marker]: "1" },
-      identifyingVariable: `${marker}=1`,
-    }),
+    ChildCommand.start(commandArgs, { ...options, isDetached }),
   );
   // A crash or an output error leaves no time for a grace period.
   const kill = (): void => {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 
@@ -11,6 +12,11 @@ import { observeProcess } from "../../src/process/process-identity.ts";
 const IGNORES_SIGTERM = `sh -c 'trap "" TERM; echo $$ > "$PID_FILE"; exec sleep 60'`;
 const EXITS_ON_SIGTERM = `sh -c 'echo $$ > "$PID_FILE"; exec sleep 60'`;
 
+/** The file is named only once the orphan's parent has ended. */
+const asOrphan = (wrapper: string): string =>
+  `(PID_FILE="$PID_FILE.early"; ${wrapper} ${IGNORES_SIGTERM} &)
+  until [ -s "$PID_FILE.early" ]; do sleep 0.01; done; mv "$PID_FILE.early" "$PID_FILE"; sleep 60`;
+
 const SCRIPTS = [
   ["a child that ignores SIGTERM and outlives the script", `${IGNORES_SIGTERM} & wait`, 100],
   [
@@ -18,13 +24,15 @@ const SCRIPTS = [
     `${EXITS_ON_SIGTERM} & wait`,
     3_600_000,
   ],
-  ["an orphan", `(${IGNORES_SIGTERM} &); sleep 60`, 100],
+  ["an orphan", asOrphan(""), 100],
+  ["an orphan with an empty environment", asOrphan(`env -i PID_FILE="$PID_FILE"`), 100],
+  ["an orphan with closed descriptors", asOrphan(`bash -c 'exec "$@" 97<&-' bash`), 100],
 ] as const;
 
 for (const isDetached of [true, false]) {
   for (const [what, script, graceMs] of SCRIPTS) {
     test(`ChildCommand.terminate ${isDetached ? "without" : "with"} a terminal: stops ${what}`, async (context) => {
-      if (what === "an orphan" && !isDetached && process.platform !== "linux") {
+      if (what.startsWith("an orphan") && !isDetached && process.platform !== "linux") {
         context.skip("only /proc shows whose orphan it is");
         return;
       }
@@ -35,7 +43,6 @@ for (const isDetached of [true, false]) {
       const command = await ChildCommand.start(["sh", "-c", script], {
         ...options,
         environment: { ...process.env, PID_FILE: file },
-        identifyingVariable: `PID_FILE=${file}`,
       });
       await until("the child to start", () => readFileSync(file, "utf8") !== "", 10);
       await command.terminate(graceMs);
@@ -45,3 +52,19 @@ for (const isDetached of [true, false]) {
     });
   }
 }
+
+test("ChildCommand.start: leaves no temporary file, and runs without a temporary folder", async (context) => {
+  const folder = temporaryFolder(context);
+  const options = { environment: process.env, input: null, isDetached: false };
+  for (const temporary of [folder, join(folder, "missing")]) {
+    const usual = tmpdir();
+    process.env["TMPDIR"] = temporary;
+    const started = ChildCommand.start(["sh", "-c", "exit 7"], options);
+    process.env["TMPDIR"] = usual;
+    assert.equal(await (await started).ended, 7);
+  }
+  assert.deepEqual(readdirSync(folder), []);
+  await assert.rejects(ChildCommand.start([join(folder, "missing")], options), {
+    code: "notFound",
+  });
+});

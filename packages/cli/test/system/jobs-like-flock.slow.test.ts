@@ -27,6 +27,7 @@ const SIGNALS = [
 const JOBS = {
   "a direct job": "node worker.cjs",
   "a script": "sh -c 'node worker.cjs; true'",
+  "a script with an empty environment": `env -i PATH="$PATH" sh -c 'node worker.cjs; true'`,
   "npm start": "npm start --silent",
 };
 const PLACES = {

@@ -1,0 +1,51 @@
+import { randomUUID } from "node:crypto";
+import { closeSync, constants, openSync, readFileSync, readlinkSync, unlinkSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+
+/** Above the descriptors that scripts choose, and those that Node.js uses to start a program. */
+const DESCRIPTOR = 97;
+
+/**
+ * What a job's processes inherit, so that Linux can identify them after their parent has ended: a
+ * variable, and an open file as with `flock`. Each covers for the other. `env -i` and a process
+ * title erase the variable, and Python closes the descriptors of its children.
+ */
+export class JobMark {
+  /** It is unique, so that a job within this one does not overwrite the variable. */
+  readonly #name = `QUORATE_JOB_${randomUUID().replaceAll("-", "")}`;
+  readonly environment: Readonly<Record<string, string>> = { [this.#name]: "1" };
+
+  /**
+   * Returns the entries of `stdio` that follow the standard three, which are valid until `cleanup`
+   * is disposed. There are none without /proc or a writable temporary folder.
+   */
+  openDescriptors(cleanup: DisposableStack): ("ignore" | number)[] {
+    if (process.platform !== "linux") return [];
+    const path = join(tmpdir(), this.#name);
+    try {
+      const file = openSync(path, constants.O_RDONLY | constants.O_CREAT | constants.O_EXCL, 0o600);
+      cleanup.adopt(file, closeSync);
+      unlinkSync(path);
+      return [...Array.from({ length: DESCRIPTOR - 3 }, () => "ignore" as const), file];
+    } catch {
+      return [];
+    }
+  }
+
+  isOn(pid: number): boolean {
+    return (
+      this.#isIn(() => readFileSync(`/proc/${pid}/environ`, "latin1")) ||
+      this.#isIn(() => readlinkSync(`/proc/${pid}/fd/${DESCRIPTOR}`))
+    );
+  }
+
+  #isIn(read: () => string): boolean {
+    try {
+      return read().includes(this.#name);
+    } catch {
+      // The process has exited, belongs to another user, or has no such descriptor.
+      return false;
+    }
+  }
+}
