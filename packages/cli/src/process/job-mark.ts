@@ -1,10 +1,5 @@
 import { randomUUID } from "node:crypto";
 import { closeSync, constants, openSync, readFileSync, readlinkSync, unlinkSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-
-/** Above the descriptors that scripts choose, and those that Node.js uses to start a program. */
-const DESCRIPTOR = 97;
 
 /**
  * What a job's processes inherit, so that Linux can identify them after their parent has ended: a
@@ -15,19 +10,21 @@ export class JobMark {
   /** It is unique, so that a job within this one does not overwrite the variable. */
   readonly #name = `QUORATE_JOB_${randomUUID().replaceAll("-", "")}`;
   readonly environment: Readonly<Record<string, string>> = { [this.#name]: "1" };
+  #descriptor: number | null = null;
 
   /**
    * Returns the entries of `stdio` that follow the standard three, which are valid until `cleanup`
-   * is disposed. There are none without /proc or a writable temporary folder.
+   * is disposed. There are none where /dev/shm is missing, as on macOS.
    */
   openDescriptors(cleanup: DisposableStack): ("ignore" | number)[] {
-    if (process.platform !== "linux") return [];
-    const path = join(tmpdir(), this.#name);
+    const path = `/dev/shm/${this.#name}`;
     try {
       const file = openSync(path, constants.O_RDONLY | constants.O_CREAT | constants.O_EXCL, 0o600);
       cleanup.adopt(file, closeSync);
       unlinkSync(path);
-      return [...Array.from({ length: DESCRIPTOR - 3 }, () => "ignore" as const), file];
+      // It keeps its number, so it replaces nothing that is inherited, such as an outer job's mark.
+      this.#descriptor = file;
+      return [...Array.from({ length: file - 3 }, () => "ignore" as const), file];
     } catch {
       return [];
     }
@@ -36,7 +33,8 @@ export class JobMark {
   isOn(pid: number): boolean {
     return (
       this.#isIn(() => readFileSync(`/proc/${pid}/environ`, "latin1")) ||
-      this.#isIn(() => readlinkSync(`/proc/${pid}/fd/${DESCRIPTOR}`))
+      (this.#descriptor !== null &&
+        this.#isIn(() => readlinkSync(`/proc/${pid}/fd/${this.#descriptor}`)))
     );
   }
 

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 
@@ -11,6 +10,7 @@ import { observeProcess } from "../../src/process/process-identity.ts";
 
 const IGNORES_SIGTERM = `sh -c 'trap "" TERM; echo $$ > "$PID_FILE"; exec sleep 60'`;
 const EXITS_ON_SIGTERM = `sh -c 'echo $$ > "$PID_FILE"; exec sleep 60'`;
+const CLOSING_DESCRIPTORS = `bash -c 'for n in $(ls /dev/fd); do ((n < 3)) || eval "exec $n<&-"; done; exec "$@"' bash`;
 
 /** The file is named only once the orphan's parent has ended. */
 const asOrphan = (wrapper: string): string =>
@@ -26,7 +26,7 @@ const SCRIPTS = [
   ],
   ["an orphan", asOrphan(""), 100],
   ["an orphan with an empty environment", asOrphan(`env -i PID_FILE="$PID_FILE"`), 100],
-  ["an orphan with closed descriptors", asOrphan(`bash -c 'exec "$@" 97<&-' bash`), 100],
+  ["an orphan with closed descriptors", asOrphan(CLOSING_DESCRIPTORS), 100],
 ] as const;
 
 for (const isDetached of [true, false]) {
@@ -53,18 +53,13 @@ for (const isDetached of [true, false]) {
   }
 }
 
-test("ChildCommand.start: leaves no temporary file, and runs without a temporary folder", async (context) => {
-  const folder = temporaryFolder(context);
-  const options = { environment: process.env, input: null, isDetached: false };
-  for (const temporary of [folder, join(folder, "missing")]) {
-    const usual = tmpdir();
-    process.env["TMPDIR"] = temporary;
-    const started = ChildCommand.start(["sh", "-c", "exit 7"], options);
-    process.env["TMPDIR"] = usual;
-    assert.equal(await (await started).ended, 7);
-  }
-  assert.deepEqual(readdirSync(folder), []);
-  await assert.rejects(ChildCommand.start([join(folder, "missing")], options), {
-    code: "notFound",
-  });
-});
+test(
+  "ChildCommand.start: the job inherits a file that is already deleted",
+  { skip: process.platform !== "linux" && "it needs /proc" },
+  async () => {
+    const script = `ls -l /proc/$$/fd | grep -q "QUORATE_JOB_.* (deleted)"`;
+    const options = { environment: process.env, input: new Uint8Array(0), isDetached: false };
+    const command = await ChildCommand.start(["sh", "-c", script], options);
+    assert.equal(await command.ended, 0);
+  },
+);

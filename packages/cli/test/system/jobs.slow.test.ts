@@ -144,6 +144,17 @@ test("lock and watch run a user's program", async (context) => {
     assert.deepEqual(told().trim().split("\n").slice(1).toSorted(), ["USR1", "USR2"]);
   });
 
+  await context.test(
+    "a job within a job does not hide an orphan without an environment",
+    { skip: process.platform !== "linux" && "only /proc shows whose orphan it is" },
+    async () => {
+      // Under watch, both jobs stay in this process group, as on a terminal.
+      const orphan = `(env -i sleep 60 & echo $! > ${file}.orphan); exit 1`;
+      const inner = `"${process.execPath}" "${PROGRAM}" ${WATCH.join(" ")} -- sh -c '${orphan}'`;
+      await stop(WATCH, `${inner}; cat ${file}.orphan > ${file}; ${LOOP}`, "SIGTERM");
+    },
+  );
+
   await context.test("lock: SIGTSTP suspends the job too, and SIGCONT resumes it", async () => {
     const { pid, jobPid, exited } = await startLogging(
       ["bash", "-c", 'set -m; "$@" & echo $! > "$0"; read -r _', `${file}.pid`],
