@@ -145,7 +145,7 @@ export const PROOFS: readonly Proof[] = [
   {
     name: "jobs",
     description: "quorate lock harms no job that flock leaves alone, under each common signal",
-    whole: { minutes: 7, command: ["test.ts", "--long", "jobs-like-flock"] },
+    whole: { minutes: 5, command: ["test.ts", "--long", "jobs-like-flock"] },
   },
   {
     name: "long",
