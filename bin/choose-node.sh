@@ -23,9 +23,10 @@ if [ -n "${QUORATE_NODEJS:-}" ]; then
 fi
 
 pinned_packages=
+pinned_copies=
 while read -r pinned_package pinned_version _; do
   pinned_packages="$pinned_packages $pinned_package"
-  pinned_folder=quorate/node-$pinned_version
+  pinned_copies="$pinned_copies node-$pinned_version/$pinned_package"
 done <"$here/pinned-node.txt"
 
 folder=$(CDPATH='' cd -P "$here" && pwd -P)
@@ -51,11 +52,12 @@ done
 
 # A relative XDG_CACHE_HOME is invalid, and would put a copy in every working directory.
 case ${XDG_CACHE_HOME:-} in
-  /*) folder=$XDG_CACHE_HOME/$pinned_folder ;;
-  *) folder=${HOME:+$HOME/.cache/$pinned_folder} ;;
+  /*) folder=$XDG_CACHE_HOME/quorate ;;
+  *) folder=${HOME:+$HOME/.cache/quorate} ;;
 esac
-for pinned_package in ${folder:+$pinned_packages}; do
-  node=$folder/$pinned_package/bin/node
+# Each platform has its own version, and a copy of any other may lack security fixes.
+for pinned_copy in ${folder:+$pinned_copies}; do
+  node=$folder/$pinned_copy/bin/node
   is_usable "$node" && exec "$node" $node_flags "$0" "$@"
 done
 

@@ -1,4 +1,4 @@
-// Downloads the pinned Node.js into the folder that is its argument, and prints the program's path.
+// Downloads the pinned Node.js into the cache that is its argument, and prints the program's path.
 // choose-node.sh runs it with the machine's Node.js when that is too old for Quorate itself.
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -110,15 +110,16 @@ function install(pin, folder) {
   }
 }
 
-function fetchNode(folder) {
+function fetchNode(cache) {
   const pin = findPin();
+  const folder = join(cache, `node-${pin.version}`);
   const home = join(folder, pin.name);
   const node = join(home, "bin", "node");
-  if (folder === "" || !fs.existsSync(home)) {
+  if (cache === "" || !fs.existsSync(home)) {
     if (!["", "0", "false"].includes(process.env.QUORATE_NO_DOWNLOAD ?? "")) {
       throw new FetchError("QUORATE_NO_DOWNLOAD forbids downloading one");
     }
-    if (folder === "") {
+    if (cache === "") {
       throw new FetchError("neither HOME nor XDG_CACHE_HOME names a place to download one to");
     }
     install(pin, folder);

@@ -14,6 +14,8 @@ import { test } from "node:test";
 import { REPOSITORY } from "./manual.ts";
 
 const PACKAGE = `node-${process.platform}-${process.arch}`;
+/** The pin of an earlier Quorate, which another platform still has. */
+const OLD_VERSION = "98.0.0";
 const VERSION = "99.0.0";
 const MISSING_LOADER = "#!/lib64/ld-linux-absent.so.2\n";
 const MISSING_LIBRARY = `#!/bin/sh
@@ -87,7 +89,8 @@ class Machine {
   }
 
   pin(integrity: string): void {
-    this.write("node_modules/quorate/bin/pinned-node.txt", `${PACKAGE} ${VERSION} ${integrity}\n`);
+    const lines = [`${PACKAGE} ${VERSION} ${integrity}`, `node-other-x64 ${OLD_VERSION} sha512-`];
+    this.write("node_modules/quorate/bin/pinned-node.txt", `${lines.join("\n")}\n`);
   }
 
   quorate(variables: Readonly<Record<string, string>> = {}): Promise<Ended> {
@@ -174,6 +177,15 @@ test("launcher: two concurrent Node.js downloads both succeed, and a later comma
   assert.deepEqual(fs.readdirSync(machine.cache), [PACKAGE]);
   assert.deepEqual(await machine.quorate({ QUORATE_NO_DOWNLOAD: "1" }), ranOn("downloaded"));
   assert.equal(machine.downloads, 2);
+});
+
+test("launcher: after an upgrade, the copy of the previous pin is no longer used", async (context) => {
+  const machine = await Machine.prepare(context);
+  const old = `.cache/quorate/node-${OLD_VERSION}/${PACKAGE}/bin/node`;
+  machine.write(old, fakeNode("old", OLD_VERSION));
+  assert.deepEqual({ ...(await machine.quorate()), errors: "" }, ranOn("downloaded"));
+  assert.deepEqual(await machine.quorate(), ranOn("downloaded"));
+  assert.deepEqual(fs.readdirSync(machine.cache), [PACKAGE]);
 });
 
 test("launcher: a forbidden, failed or tampered Node.js download leaves nothing in the cache", async (context) => {
