@@ -107,7 +107,8 @@ export async function storeBackupFile(
     await writeAllAndSync(handle, chunks);
     const summary = await readBackupFile(temporary, verifyOptions);
     await wrapFileError(fs.rename(temporary, target));
-    await wrapFileError(syncFolderAsync(dirname(target)));
+    // Windows refuses to sync a folder. SQLite syncs none there either.
+    if (process.platform !== "win32") await wrapFileError(syncFolderAsync(dirname(target)));
     return summary;
   } finally {
     await fs.rm(temporary, { force: true });
