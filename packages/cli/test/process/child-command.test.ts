@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { until } from "@quorate/testkit/eventually";
@@ -52,6 +53,56 @@ for (const isDetached of [true, false]) {
     });
   }
 }
+
+for (const [signal, hasGroupGotIt, expected] of [
+  ["SIGINT", true, "SIGTERM"],
+  ["SIGQUIT", true, "SIGTERM"],
+  ["SIGINT", false, "SIGINT"],
+  ["SIGHUP", true, "SIGHUP"],
+] as const) {
+  const verb = signal === expected ? "reaches" : "spares";
+  test(`ChildCommand.signal: ${signal} to ${hasGroupGotIt ? "the group" : "this process"} ${verb} a descendant that left the group`, async (context) => {
+    const file = join(temporaryFolder(context), "ending");
+    writeFileSync(file, "");
+    const script = `for (const name of ["SIGINT", "SIGTERM"]) process.on(name, () => {});
+      child_process.spawn("sleep", ["60"], { detached: true })
+        .on("exit", (_, signal) => fs.writeFileSync(process.argv[1], signal));
+      fs.writeFileSync(process.argv[1], "started");`;
+    const options = { environment: process.env, input: new Uint8Array(0), isDetached: false };
+    const command = await ChildCommand.start([process.execPath, "-e", script, file], options);
+    await until("the worker to start", () => readFileSync(file, "utf8") !== "", 10);
+    command.signal(signal, hasGroupGotIt);
+    command.signal("SIGTERM");
+    await command.ended;
+    assert.equal(readFileSync(file, "utf8"), expected);
+  });
+}
+
+test("ChildCommand.killAfter: a ps that fails does not mean that the job has ended", async (context) => {
+  const folder = temporaryFolder(context);
+  const file = join(folder, "pid");
+  const options = { environment: process.env, input: new Uint8Array(0), isDetached: true };
+  const command = await ChildCommand.start(
+    ["sh", "-c", 'sleep 60 & echo $! > "$0"', file],
+    options,
+  );
+  context.after(() => command.signal("SIGKILL"));
+  await command.ended;
+  {
+    using outsideLinuxWithoutPs = new DisposableStack();
+    const { platform, env } = process;
+    outsideLinuxWithoutPs.defer(() => {
+      Object.defineProperty(process, "platform", { value: platform }).env = env;
+    });
+    Object.defineProperty(process, "platform", { value: "darwin" }).env = { PATH: folder };
+    const waited = command.waitForAll(Infinity, context.signal).then(() => "ended");
+    assert.equal(await Promise.race([waited, nextTurn("waiting")]), "waiting");
+    await command.killAfter(0);
+  }
+  const pid = Number(readFileSync(file, "utf8"));
+  await until("the worker to be killed", () => observeProcess(pid) === null, 10);
+  await command.waitForAll(Infinity);
+});
 
 test(
   "ChildCommand.start: the job inherits a file that is already deleted",

@@ -10,6 +10,7 @@ import { killOnExit } from "@quorate/testkit/process-exit";
 
 import { observeProcess } from "../../src/process/process-identity.ts";
 import { LocalQuorate, PROGRAM } from "./local-quorate.ts";
+import { signalFamily } from "./process-family.ts";
 
 /** It has no subshell, which a signal could kill and so end the loop. */
 const LOOP = "i=0; while [ $((i += 1)) -le 600 ]; do sleep 0.1; done";
@@ -104,6 +105,29 @@ test("lock and watch run a user's program", async (context) => {
     assert.deepEqual([await exited, told()], [[143, null], "clean\n"]);
   });
 
+  await context.test("lock: what a crashed program leaves gets SIGTERM, and its time", async () => {
+    writeFileSync(file, "");
+    const script = `${slowWorker} & until [ -s ${file} ]; do sleep 0.1; done; kill -9 $$`;
+    const { code, stderr } = await quorate.runApart(["lock", "l", "--", "sh", "-c", script]);
+    assert.deepEqual([code, told()], [137, "clean\n"]);
+    assert.equal(stderr.match(/^quorate: sending SIGTERM to /gmu)?.length, 1);
+  });
+
+  await context.test("lock: only a further SIGINT sends SIGTERM to a worker", async () => {
+    writeFileSync(file, "");
+    const job = `sh -c 'trap "echo term > ${file}; exit" TERM; echo $$ > ${file}; ${LOOP}' & wait`;
+    const child = quorate.spawn(["lock", "l", "--", "sh", "-c", job]);
+    const exited = once(child, "exit");
+    let stderr = "";
+    child.stderr?.on("data", (text) => (stderr += String(text)));
+    await until("the worker to start", () => told() !== "", 10);
+    child.kill("SIGINT");
+    await until("the message", () => stderr.includes("keeping the lock"), 10);
+    assert.doesNotMatch(stderr, /SIGTERM/u);
+    child.kill("SIGINT");
+    assert.deepEqual([await exited, told()], [[130, null], "term\n"]);
+  });
+
   /** Starts the installed program in a process group of its own, with a job that logs its signals. */
   async function startLogging(prefix: string[], args: string[]) {
     writeFileSync(file, "");
@@ -143,6 +167,39 @@ test("lock and watch run a user's program", async (context) => {
     assert.equal(observeProcess(jobPid), null);
     assert.deepEqual(told().trim().split("\n").slice(1).toSorted(), ["USR1", "USR2"]);
   });
+
+  for (const [what, args, name] of [
+    ["every process", ["lock", "l"], ""],
+    ["all that are named quorate", WATCH, "quorate"],
+  ] as const) {
+    const skip = process.platform !== "linux" && "it needs /proc";
+    await context.test(`a signal to ${what} reaches the job once`, { skip }, async () => {
+      writeFileSync(file, "");
+      // The path is in the environment, as it may contain the name. SIGUSR2 is forwarded last.
+      const script = `const log = (text) => fs.appendFileSync(process.env.LOG, text + " ");
+        process.on("SIGHUP", log).on("SIGUSR2", () => setImmediate(process.exit));
+        setTimeout(() => {}, 60_000); log("started");`;
+      const env = { ...quorate.environment(), LOG: file, NODE: process.execPath };
+      const job = ["bash", "-c", 'exec -a job "$NODE" -e "$0"', script];
+      const child = killOnExit(
+        spawn(process.execPath, [PROGRAM, ...args, "--", ...job], {
+          env,
+          detached: true,
+          stdio: "ignore",
+        }),
+      );
+      const exited = once(child, "exit");
+      await until("the job to start", () => told() !== "", 10);
+      // While it is stopped, it cannot forward the signal before the others have got theirs.
+      child.kill("SIGSTOP");
+      signalFamily(child.pid ?? assert.fail(), "SIGHUP", name);
+      child.kill("SIGCONT");
+      await until("SIGHUP", () => told().includes("SIGHUP"), 10);
+      child.kill("SIGUSR2");
+      await exited;
+      assert.equal(told(), "started SIGHUP ");
+    });
+  }
 
   await context.test(
     "a job within a job does not hide an orphan without an environment",
