@@ -40,10 +40,10 @@ export const EXIT_CODES: Readonly<Record<ExitReason, ExitCode>> = {
     meaning: "the request was sent but got no reply: it may or may not be applied",
   },
   conditionFalse: { code: 7, meaning: "the condition of a conditional write was false" },
-  checkFailed: { code: 8, meaning: "a check failed, or a wait timed out" },
+  checkFailed: { code: 8, meaning: "a check failed, a wait timed out, or lock --wait gave up" },
   localConflict: {
     code: 9,
-    meaning: "local conflict: a port is in use, the cluster has other nodes, or a lock is held",
+    meaning: "local conflict: a port is in use, the cluster has other nodes, or a folder is locked",
   },
   denied: {
     code: 10,

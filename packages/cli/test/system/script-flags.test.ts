@@ -1,0 +1,160 @@
+import assert from "node:assert/strict";
+import { existsSync, readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { test, type TestContext } from "node:test";
+
+import { QuorateClient, RequestError } from "@quorate/client/lib";
+import { until } from "@quorate/testkit/eventually";
+
+import { withNewLease } from "../../src/commands/keys/put.ts";
+import { LocalQuorate } from "./local-quorate.ts";
+import { ManualShell } from "./manual-shell.ts";
+import { blocksOf } from "./manual.ts";
+
+const HOUR_MS = 3_600_000;
+
+async function oneNode(context: TestContext) {
+  const quorate = await LocalQuorate.prepare(context, 1);
+  await quorate.up("-n", "1");
+  const endpoints = [`127.0.0.1:${quorate.basePort}`];
+  const client = new QuorateClient({ endpoints, timeoutMs: 60_000 });
+  context.after(() => client.close());
+  const leaseCount = async (): Promise<number> =>
+    Number((await quorate.succeed("lease", "list")).split(" ")[1]);
+  return { quorate, client, leaseCount };
+}
+
+/** Returns a function that ends the limit of a `--wait 1h` in this process. */
+function manualLimit(context: TestContext): () => void {
+  const limit = new AbortController();
+  const timeout = AbortSignal.timeout.bind(AbortSignal);
+  context.mock.method(AbortSignal, "timeout", (ms: number) =>
+    ms === HOUR_MS ? limit.signal : timeout(ms),
+  );
+  return () => limit.abort();
+}
+
+test("lock --wait", async (context) => {
+  const { quorate, client, leaseCount } = await oneNode(context);
+  const ran = join(quorate.stateHome, "ran");
+  const queueLength = async (): Promise<number> => (await client.list({ prefix: "l/" })).kvs.length;
+  const queued = (): Promise<void> => until("a waiter", async () => (await queueLength()) === 2);
+  const hold = () => client.lock("l", { ttlMs: HOUR_MS });
+  const lock = (wait: string, ...flags: string[]) =>
+    quorate.run(["lock", "l", "--wait", wait, ...flags, "--", "touch", ran]);
+
+  await context.test("takes a free lock however short the limit and the TTL are", async () => {
+    for (const wait of ["0", "0s", "1ms"]) {
+      assert.equal((await lock(wait, "--ttl", "1")).code, 0);
+      rmSync(ran);
+    }
+    assert.equal((await lock("soon")).code, 2);
+  });
+
+  await context.test("gives up on a held lock, and leaves no key and no lease", async (inner) => {
+    await using _ = await hold();
+    const expire = manualLimit(inner);
+    const waiter = lock("1h", "-o", "json");
+    await queued();
+    expire();
+    for (const { code, stdout, stderr } of [await waiter, await lock("0", "-o", "json")]) {
+      assert.deepEqual([code, stdout], [8, ""]);
+      assert.partialDeepStrictEqual(JSON.parse(stderr), {
+        code: "checkFailed",
+        exitCode: 8,
+        what: 'the lock "l" is held by another client',
+      });
+    }
+    assert.deepEqual([existsSync(ran), await queueLength(), await leaseCount()], [false, 1, 1]);
+  });
+
+  await context.test("gets a lock that is released in time, and spares the job", async (inner) => {
+    const held = await hold();
+    const expire = manualLimit(inner);
+    const job = `touch ${ran}; while [ -e ${ran} ]; do sleep 0.05; done; exit 42`;
+    const waiter = quorate.run(["lock", "l", "--wait", "1h", "--", "sh", "-c", job]);
+    await queued();
+    await held.release();
+    await until("the job", () => existsSync(ran));
+    expire();
+    assert.equal(await client.tryLock("l"), null);
+    rmSync(ran);
+    assert.equal((await waiter).code, 42);
+  });
+
+  await context.test("belongs to the command if it follows the command's name", async () => {
+    const echo = async (...words: string[]): Promise<string[]> => {
+      const { stdout, stderr } = await quorate.runApart(["lock", "l", ...words]);
+      return [stdout, stderr];
+    };
+    assert.deepEqual(await echo("echo", "a", "--wait"), ["a --wait\n", ""]);
+    assert.deepEqual(await echo("--wait", "0", "echo", "--wait=5m"), ["--wait=5m\n", ""]);
+    const [stdout, stderr = ""] = await echo("echo", "a", "--ttl", "5");
+    assert.equal(stdout, "a\n");
+    assert.match(stderr, /^warning: --ttl goes to quorate/u);
+    const unknown = await quorate.fail(2, "lock", "l", "--wiat", "0", "--", "true");
+    assert.match(unknown.stderr, /^error: unknown option '--wiat'/u);
+  });
+
+  await context.test("reports a lost cluster as unreachable, not as a held lock", async (inner) => {
+    await hold();
+    const expire = manualLimit(inner);
+    const waiter = lock("1h");
+    await queued();
+    await quorate.succeed("kill", "n1");
+    expire();
+    const { code, stderr } = await waiter;
+    assert.equal(code, 4, stderr);
+    assert.equal((await lock("0", "--timeout", "200ms")).code, 4);
+    assert.equal(existsSync(ran), false);
+  });
+});
+
+test("put --ttl", async (context) => {
+  const { quorate, client, leaseCount } = await oneNode(context);
+  const grantedTtlMs = async (key: string): Promise<number | null> => {
+    const [record] = (await client.list(key)).kvs;
+    return (await client.timeToLive(record?.lease ?? assert.fail("no lease"))).grantedTtlMs;
+  };
+
+  await context.test("obeys conditions, and a refused write leaves no lease", async () => {
+    const json = await quorate.succeed("put", "k", "a", "--ttl", "1h", "--if-absent", "-o", "json");
+    const { revision } = JSON.parse(json) as { revision: string };
+    await quorate.fail(7, "put", "k", "b", "--ttl", "2h", "--if-absent");
+    await quorate.fail(7, "put", "k", "b", "--ttl", "2h", "--if-rev", `${revision}0`);
+    await until("the spare leases to go", async () => (await leaseCount()) === 1);
+    assert.equal(await grantedTtlMs("k"), HOUR_MS);
+    await quorate.succeed("put", "k", "b", "--ttl", "600", "--if-rev", revision);
+    assert.equal(await grantedTtlMs("k"), 600_000);
+  });
+
+  await context.test("refuses a TTL of 0, and a second choice of lease", async () => {
+    for (const flags of [["0"], ["1h", "--lease", "1f"], ["1h", "--ignore-lease"]]) {
+      await quorate.fail(2, "put", "k", "c", "--ttl", ...flags);
+    }
+  });
+
+  await context.test("keeps the key if the write's outcome is unknown", async () => {
+    const lostReply = new RequestError("timeout", "unknown", { message: "no reply" });
+    const write = withNewLease(client, HOUR_MS, async (lease) => {
+      await client.put("unknown", "a", { lease });
+      throw lostReply;
+    });
+    await assert.rejects(write, lostReply);
+    assert.equal(await grantedTtlMs("unknown"), HOUR_MS);
+  });
+
+  await context.test("the manual's cron line runs its job once for each period", async (inner) => {
+    const shell = new ManualShell(inner, quorate);
+    const [crontab = ""] = blocksOf("docs/guides/recipes.md", "crontab");
+    const line = /^5 \* \* \* \* (.*)$/mu.exec(crontab)?.[1] ?? assert.fail("no cron line");
+    assert.doesNotMatch(line, /[^\\]%/u);
+    shell.addProgram("make-report", "date >> runs");
+    for (const period of ["first", "second"]) {
+      shell.addProgram("date", `echo ${period}`);
+      const threeHosts = `for host in 1 2 3; do (${line.replaceAll("\\%", "%")}) & done; wait`;
+      assert.deepEqual(await shell.run(threeHosts), { code: 0, stdout: "", stderr: "" });
+    }
+    assert.equal(readFileSync(join(shell.folder, "runs"), "utf8"), "first\nsecond\n");
+  });
+});
