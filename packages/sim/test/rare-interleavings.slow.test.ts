@@ -35,13 +35,6 @@ const RARE_CASES: readonly {
       configuration.voters.length > 2,
   },
   {
-    claim: "a lease read arrives between an entry's commit and its apply (Diss. §6.4.1)",
-    mark: "leaseReads",
-    overrides: { fabric: "messages", storage: "model" },
-    runs: 4,
-    provokes: ({ raft, loopIterationMeanUs }) => raft.leaseReads && loopIterationMeanUs > 0,
-  },
-  {
     claim: "a follower gets a read immediately after a write (Diss. §6.4)",
     mark: "readsBehindWrites",
     overrides: { fabric: "streams", storage: "model", ...QUIET },

@@ -55,8 +55,8 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     rule: 8,
     name: "any-answer-is-a-pre-vote",
     file: "packages/node/src/raft/election.ts",
-    find: "reply.preVoteTerm !== state.currentTerm + 1",
-    replace: "false",
+    find: "if (reply.preVoteTerm !== state.currentTerm + 1)",
+    replace: "if (false)",
   },
   {
     rule: 9,

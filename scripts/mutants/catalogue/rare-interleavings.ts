@@ -28,14 +28,6 @@ export const RARE_INTERLEAVING_MUTANTS: readonly Mutant[] = [
     test: TEST,
   },
   {
-    rule: 48,
-    name: "lease-reads-before-they-are-applied",
-    file: "packages/node/src/driver/raft-driver.ts",
-    find: " && readIndex <= this.lastApplied",
-    replace: "",
-    test: TEST,
-  },
-  {
     rule: 60,
     name: "starts-are-not-counted",
     file: "packages/node/src/storage/log/log-database.ts",

@@ -27,8 +27,8 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
     rule: 18,
     name: "commits-what-was-not-compared",
     file: "packages/node/src/raft/append-entries.ts",
-    find: "lastNewIndex))",
-    replace: "state.log.lastIndex))",
+    find: "leaderCommit, lastNewIndex)",
+    replace: "leaderCommit, state.log.lastIndex)",
   },
   {
     rule: 19,

@@ -55,7 +55,7 @@ export const SNAPSHOT_AND_READ_MUTANTS: readonly Mutant[] = [
     rule: 46,
     name: "reads-outlive-their-leader",
     file: "packages/node/src/raft/raft-state.ts",
-    find: "if (state.leaderId !== leaderId || !wasFollower) abortReads(state);",
+    find: "abortReads(state);",
     replace: "",
   },
   {
@@ -64,13 +64,6 @@ export const SNAPSHOT_AND_READ_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/driver/pending-reads.ts",
     find: " <= appliedIndex",
     replace: " < Infinity",
-  },
-  {
-    rule: 48,
-    name: "lease-across-a-stall",
-    file: "packages/node/src/driver/leader-lease.ts",
-    find: "> this.#stallThresholdMs) this.#reset()",
-    replace: "> Infinity) this.#reset()",
   },
   {
     rule: 49,

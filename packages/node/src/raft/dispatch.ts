@@ -1,6 +1,11 @@
 import type { NodeId, RaftMessage, Role } from "@quorate/wire";
 import { handleAppendEntries } from "./append-entries.ts";
-import { handlePreVoteReply, handleRequestVoteReply, handleTimeoutNow } from "./election.ts";
+import {
+  handleChallengeReply,
+  handlePreVoteReply,
+  handleRequestVoteReply,
+  handleTimeoutNow,
+} from "./election.ts";
 import { handleAppendEntriesReply } from "./leader.ts";
 import { handleInstallSnapshot, handleInstallSnapshotReply } from "./install-snapshot.ts";
 import type { RaftState } from "./raft-state.ts";
@@ -31,7 +36,7 @@ const HANDLERS: HandlerTable = {
     RequestVote: handleRequestVote,
     RequestVoteReply: ignore,
     PreVote: handlePreVote,
-    PreVoteReply: ignore,
+    PreVoteReply: handleChallengeReply,
     AppendEntries: handleAppendEntries,
     AppendEntriesReply: ignore,
     TimeoutNow: handleTimeoutNow,

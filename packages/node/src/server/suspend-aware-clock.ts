@@ -21,8 +21,8 @@ export type ReadUptime = () => number | null;
 
 /**
  * A monotonic clock that includes the time that the machine was suspended. Linux's monotonic clock
- * stops during a suspension, so a lease or an old heartbeat would look fresh afterwards. The wall
- * clock is not used.
+ * stops during a suspension, so an old heartbeat would look fresh afterwards. The wall clock is not
+ * used.
  */
 export class SuspendAwareClock implements Clock {
   readonly #awakeClock: Clock;

@@ -3,7 +3,6 @@ import { test } from "node:test";
 import type { RequestVote } from "@quorate/wire";
 import {
   appendEntries,
-  appendReply,
   preVote,
   requestVote,
   ServerUnderTest,
@@ -88,64 +87,16 @@ test("Leader lease: does not delay the election for a leadership transfer (Diss.
   assert.equal(isGranted(server, requestVote("n3", 2, [0, 0], true)), true);
 });
 
-test("Leader lease: only a leader that has committed an entry of its term serves lease reads", () => {
-  const server = new ServerUnderTest();
-  assert.equal(server.core.leaseReadIndex(), null);
-  server.win();
-  assert.equal(server.core.leaseReadIndex(), null);
-  server.persistAll();
-  server.stored("n2");
-  assert.equal(server.core.leaseReadIndex(), 1);
-  server.receive("n3", appendEntries({ term: 9, leaderId: "n3" }));
-  assert.equal(server.core.leaseReadIndex(), null);
-});
-
-// Rules: 48
-test("Leader lease: sending TimeoutNow disables lease reads for the term, even if the transfer is aborted", () => {
-  const server = new ServerUnderTest(LEASES);
-  server.tick(TICKS.electionTicks);
-  server.lead();
-  assert.equal(server.core.leaseReadIndex(), 1);
-  server.step((core) => core.transferLeadership("n2"));
-  assert.equal(server.core.leaseReadIndex(), null);
-  for (let ticks = 0; ticks < TICKS.electionTicks; ticks += 1) {
-    server.stored("n2");
-    server.tick();
-  }
-  assert.equal(server.core.view().transferTarget, null);
-  assert.equal(server.core.view().role, "leader");
-  assert.equal(server.core.leaseReadIndex(), null);
-});
-
-test("Leader lease: heartbeats start new confirmation rounds only if lease reads are enabled", () => {
-  for (const leaseReads of [true, false]) {
-    const server = new ServerUnderTest({ config: { leaseReads } }).lead();
+test("Leader lease: only the replay of an earlier release starts a round with each heartbeat", () => {
+  for (const [revision, newRounds] of [
+    [5, 2],
+    [6, 0],
+  ] as const) {
+    const server = new ServerUnderTest(LEASES).lead();
+    const image = server.core.image();
+    server.core.load({ ...image, plain: Object.assign(image.plain, { revision }) });
     const { round } = server.core.view();
     server.tick(2 * TICKS.heartbeatTicks);
-    assert.equal(server.core.view().round, leaseReads ? round + 2 : round);
+    assert.equal(server.core.view().round, round + newRounds);
   }
-});
-
-test("Leader lease: a heartbeat round is confirmed once a majority of voters acknowledges it (Diss. §6.4.1)", () => {
-  const server = new ServerUnderTest({
-    voters: ["n1", "n2", "n3", "n4", "n5"],
-    learners: ["n6"],
-    ...LEASES,
-  }).lead();
-  server.tick(TICKS.heartbeatTicks);
-  const { round, confirmedRound } = server.core.view();
-  assert.ok(round > confirmedRound);
-  const echo = appendReply({ term: 1, prevLogIndex: 1, matchIndex: 1, round });
-  for (const from of ["n2", "n6"]) server.receive(from, echo);
-  assert.equal(server.core.view().confirmedRound, confirmedRound);
-  server.receive("n5", echo);
-  assert.equal(server.core.view().confirmedRound, round);
-});
-
-test("Leader lease: the leader of a single-node cluster needs no heartbeat replies to confirm its leadership", () => {
-  const server = new ServerUnderTest({ voters: ["n1"], ...LEASES }).lead();
-  server.tick(3 * TICKS.heartbeatTicks);
-  const { round, confirmedRound } = server.core.view();
-  assert.ok(round > 0);
-  assert.equal(confirmedRound, round);
 });

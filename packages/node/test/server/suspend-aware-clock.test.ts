@@ -5,7 +5,6 @@ import { SuspendAwareClock } from "../../src/server/suspend-aware-clock.ts";
 import { systemClock } from "../../src/server/system-clock.ts";
 import { Machine } from "./sim-machine.ts";
 
-// Rules: 48
 test("SuspendAwareClock: time spent suspended is added exactly once, at the first reading after resume", () => {
   const machine = new Machine();
   const beganMs = machine.clock.nowMs();

@@ -51,7 +51,6 @@ function routerOf(
     driver: {
       propose: (_data, done) => done({ kind: "notApplied", code: "notLeader", leaderId: "n2" }),
       readIndex: (done) => done({ kind: "ready", readIndex: 0, appliedIndex: 0 }),
-      leaseRead: () => null,
       ...driver,
     },
     store,

@@ -42,7 +42,6 @@ class Node {
   readonly reads: ReadRequests;
   ageMs = 0;
   commitIndex = 0;
-  leaseIndex: number | null = null;
   #index = 0;
 
   constructor() {
@@ -59,8 +58,7 @@ class Node {
           const result = this.store.apply({ index, term: 3, kind: "command", data });
           done({ kind: "applied", index, term: 3, result });
         },
-        readIndex: () => assert.fail("the lease or a stale read asks nobody"),
-        leaseRead: () => this.leaseIndex,
+        readIndex: () => assert.fail("a stale read asks nobody"),
       },
     });
     node.readFreshness.ageMs = () => this.ageMs;
@@ -176,14 +174,6 @@ test("reads: a read with a future minRevision waits for that revision, up to a t
   node.put(null);
   node.reads.onApplied();
   assert.deepEqual([early.length, late.length], [1, 1]);
-});
-
-test("reads: a leader with a valid lease replies at once, without a heartbeat round (§6.4.1)", () => {
-  const node = new Node();
-  node.leaseIndex = 0;
-  const [answer] = node.get({ consistency: "linearizable" });
-  assert.ok(answer !== undefined && "type" in answer && answer.type === "GetReply");
-  assert.equal(answer.ageMs, 0);
 });
 
 /** The ReadFreshness of a node whose ReadIndex requests are decided by `confirm`. */

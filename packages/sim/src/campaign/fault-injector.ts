@@ -5,10 +5,7 @@ import type { Fault, SimulationPlan } from "./simulation-plan.ts";
 
 const DOWNTIME_MEAN_US = 250_000;
 const PAUSE_MEAN_US = 250_000;
-/**
- * The mean length of a short pause, such as one for garbage collection. It is about as long as a
- * leader lease.
- */
+/** The mean length of a short pause, such as one for garbage collection. */
 const SHORT_PAUSE_MEAN_US = 50_000;
 const PARTITION_MEAN_US = 600_000;
 /** Usually longer than any election timeout. */
@@ -194,12 +191,8 @@ export class FaultInjector {
     });
   }
 
-  /**
-   * Makes the node's clock jump ahead. Skipped with lease reads, which assume that clocks advance
-   * at similar rates.
-   */
   #jumpClock(node: SimNode): void {
-    if (this.#plan.raft.leaseReads || !node.isRunning) return;
+    if (!node.isRunning) return;
     this.#cluster.coverage.add("clockJumps");
     node.jumpClock(this.#random.pick([1, 200, 5000, HOUR_MS]) * this.#random.between(1, 4));
   }

@@ -73,8 +73,25 @@ export const STREAM_FAULTS = [
  */
 export const ELECTION_FAULTS = ["plainElections", "earlyTimeout"] as const;
 
-export type Fault = (typeof COMMON_FAULTS | typeof STREAM_FAULTS | typeof ELECTION_FAULTS)[number];
-export const FAULTS: readonly Fault[] = [...COMMON_FAULTS, ...STREAM_FAULTS, ...ELECTION_FAULTS];
+/**
+ * Faults that outlast the phase in which the others are injected.
+ * - `lasting` leaves a minority sick while the majority must serve.
+ * - `rollingChange` restarts members with other settings.
+ */
+export const LONG_FAULTS = ["lasting", "rollingChange"] as const;
+
+export type Fault = (
+  | typeof COMMON_FAULTS
+  | typeof STREAM_FAULTS
+  | typeof ELECTION_FAULTS
+  | typeof LONG_FAULTS
+)[number];
+export const FAULTS: readonly Fault[] = [
+  ...COMMON_FAULTS,
+  ...STREAM_FAULTS,
+  ...ELECTION_FAULTS,
+  ...LONG_FAULTS,
+];
 
 /** The network model: whole messages, byte streams, or `thin` (byte streams with limited bandwidth). */
 export type Fabric = "messages" | "streams" | "thin";

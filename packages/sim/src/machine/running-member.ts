@@ -6,7 +6,6 @@ import type { SnapshotStore } from "@quorate/node/internal/ports/snapshot-store"
 import { RaftCore } from "@quorate/node/internal/raft/index";
 import type { DriverObserver } from "@quorate/node/internal/driver/driver-outcomes";
 import type { CreateCore, RaftDriver } from "@quorate/node/internal/driver/raft-driver";
-import { LeaseMonitor } from "@quorate/node/internal/model/checkers/lease-monitor";
 import { FAULT_POLL_US } from "@quorate/node/internal/model/disk/disk-trouble";
 import { FullDiskChecker } from "../checkers/full-disk.ts";
 import type { NodeFabric, NodeComponents, AutoJoinHooks } from "../network/sim-fabric.ts";
@@ -32,7 +31,6 @@ export class RunningMember {
   readonly stateMachine: KvStateMachine;
   /** The Raft driver together with the simulated transport through which peers and clients reach it. */
   readonly networkedNode: NodeFabric;
-  readonly leaseMonitor: LeaseMonitor;
   /** Whether the member has restored its state and is listening. */
   isReady = false;
   /** Membership changes that were requested but not yet processed. */
@@ -48,8 +46,6 @@ export class RunningMember {
     this.data = data;
     this.process = process;
     this.#fullDiskChecker = new FullDiskChecker(data.id);
-    const stallThresholdMs = (settings.raft.heartbeatTicks + 1) * settings.tickIntervalMs;
-    this.leaseMonitor = new LeaseMonitor(data.id, stallThresholdMs, process);
     if (data.sharesOriginalChecker) forkInvariantChecker([data]);
     const { lastIncludedIndex, lastIncludedTerm } = data.disk.snapshot;
     data.snapshots.keepOnly(lastIncludedIndex, lastIncludedTerm);
@@ -92,23 +88,11 @@ export class RunningMember {
   checkAfterTurn(): void {
     const { id, disk, checker } = this.data;
     checker.eventLoopTurnEnded(id);
-    this.#checkLease();
     // Check that a leader with a full disk rejects writes. The server's request router does the
     // rejecting, so skip the check if the node runs no server. That is the case when the simulated
     // network passes whole messages instead of byte streams.
     if (this.#core === null || this.networkedNode.servingNode === null) return;
     this.#fullDiskChecker.checkAfterTurn(disk.trouble.isFull, this.#core);
-  }
-
-  /** Checks the node's leader lease, if it holds one, even if no client is reading. */
-  #checkLease(): void {
-    if (!this.#bootContext.settings.raft.leaseReads) return;
-    const readIndex = this.driver.leaseRead();
-    if (readIndex === null) return;
-    const view = this.driver.view();
-    this.leaseMonitor.check(view);
-    const { lastApplied } = this.driver;
-    this.data.checker.checkLeaseRead(this.data.id, view, { readIndex, lastApplied });
   }
 
   #createStorage(random: SeededRandom): CrashableStorage {
@@ -183,12 +167,11 @@ export class RunningMember {
 
   #createObserver(): DriverObserver<KvResult> {
     const { coverage, trace, streams } = this.#bootContext.world;
-    const { data, stateMachine, leaseMonitor } = this;
+    const { data, stateMachine } = this;
     const { id } = data;
     return {
       onMessageSent: (to, message) => {
         data.checker.messageSent(id, to, message);
-        leaseMonitor.messageSent(message);
         if (streams !== null) trace.record("send", id, to, message);
       },
       onApplied: (entry, result) => {

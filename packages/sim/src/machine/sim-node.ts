@@ -323,7 +323,6 @@ export class SimNode {
    */
   pause(stopsClock = false): void {
     this.#world.trace.record("pause", this.id, stopsClock ? 1 : 0);
-    this.#runningMember?.leaseMonitor.beforePause();
     this.process?.pause(stopsClock);
   }
 
@@ -334,7 +333,6 @@ export class SimNode {
 
   resume(): void {
     this.#world.trace.record("resume", this.id, 0);
-    this.#runningMember?.leaseMonitor.beforeResume();
     this.process?.resume();
   }
 
@@ -466,15 +464,7 @@ export class SimNode {
   #afterReadBarrier(done: (running: RunningMember, outcome: ReadOutcome) => void): boolean {
     const running = this.#listeningMember;
     if (running === null) return false;
-    running.process.deliver(() => {
-      const readIndex = running.driver.leaseRead();
-      if (readIndex === null) {
-        running.driver.readIndex((outcome) => done(running, outcome));
-        return;
-      }
-      this.#world.coverage.add("leaseReads");
-      done(running, { kind: "ready", readIndex, appliedIndex: running.driver.lastApplied });
-    });
+    running.process.deliver(() => running.driver.readIndex((outcome) => done(running, outcome)));
     return true;
   }
 

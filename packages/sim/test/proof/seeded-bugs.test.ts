@@ -9,12 +9,7 @@ import type { KvResult } from "@quorate/node/internal/kv/commands/kv-result";
 import { KvStateMachine } from "@quorate/node/internal/kv/kv-state-machine";
 import type { SnapshotWriter } from "@quorate/node/internal/ports/snapshot-store";
 import type { StateRestorer } from "@quorate/node/internal/ports/state-machine";
-import type {
-  ConfigurationCodec,
-  Output,
-  PersistBatch,
-  RaftView,
-} from "@quorate/node/internal/raft/index";
+import type { ConfigurationCodec, Output, PersistBatch } from "@quorate/node/internal/raft/index";
 import { RaftCore } from "@quorate/node/internal/raft/index";
 import type { SimulationPlan } from "../../src/campaign/simulation-plan.ts";
 import { assertCaughtAs, assertInvariantIn, firstFailure } from "../first-failure.ts";
@@ -367,51 +362,6 @@ test("seeded bug: the simulator catches a snapshot that differs from the result 
     }
   }
   await assertCaughtAs({ createStateMachine: () => new StrayMachine() }, "Snapshot Equals Replay");
-});
-
-test("seeded bug: the simulator catches a read lease whose clock stops while the process is paused (Diss. §6.4.1)", async () => {
-  const createClock: NonNullable<NodeParts["createClock"]> = (process) => {
-    let lastMs = 0;
-    let lostMs = 0;
-    return {
-      // A process that runs looks at its clock with every tick: a gap was a pause.
-      nowMs: () => {
-        const trueMs = process.nowMs();
-        if (trueMs - lastMs > 50) lostMs += trueMs - lastMs;
-        lastMs = trueMs;
-        return trueMs - lostMs;
-      },
-      after: (delayMs, fn) => process.after(delayMs, fn),
-      soon: (fn) => process.soon(fn),
-    };
-  };
-  const failure = await firstFailure(
-    { createClock },
-    ({ faults, raft, thinkTimeMeanUs }) =>
-      raft.leaseReads &&
-      faults.has("isolateLeader") &&
-      faults.has("pause") &&
-      thinkTimeMeanUs <= 10_000,
-    undefined,
-    /but it stalled after round \d+$/u,
-  );
-  assertInvariantIn(failure, ["Fresh Reads"]);
-});
-
-test("seeded bug: a read lease based on an unconfirmed heartbeat round is caught (Diss. §6.4.1)", async () => {
-  class HastyCore extends RaftCore {
-    override view(): RaftView {
-      const view = super.view();
-      return { ...view, confirmedRound: view.round };
-    }
-  }
-  const failure = await firstFailure(
-    { createCore: (...from) => new HastyCore(...from), judgesSteps: true },
-    ({ raft }) => raft.leaseReads,
-    "messages",
-    /no quorum withholds its votes any more$/u,
-  );
-  assertInvariantIn(failure, ["Fresh Reads"]);
 });
 
 test("seeded bug: the simulator catches a node that votes as if its damaged log were intact (§5.4.1)", async () => {

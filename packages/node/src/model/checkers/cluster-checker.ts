@@ -5,7 +5,6 @@ import type {
   NodeId,
   RaftMessage,
   RequestId,
-  Term,
 } from "@quorate/wire";
 import { decodeConfiguration } from "@quorate/wire";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
@@ -32,15 +31,13 @@ import { checkDurableProgress } from "./durable-progress.ts";
 import { ElectionLedger } from "./election-ledger.ts";
 import { History } from "./history.ts";
 import { checkLeaderAppendOnly } from "./leader-append-only.ts";
-import type { LeaseRead } from "./lease-monitor.ts";
-import { checkLeaseRead, checkLeaseQuorum } from "./lease-monitor.ts";
 import { LogMatching } from "./log-matching.ts";
 import { LogMirror } from "./log-mirror.ts";
 import { checkOwnVote, checkDurableBeforeSend } from "./promises.ts";
 import { checkFollowerProgress } from "./follower-progress.ts";
 import type { ClusterKnowledge } from "./steps/step.ts";
 import { StepMonitor } from "./steps/step-monitor.ts";
-import { checkNoLease, checkNoProposals, checkTransferTarget } from "./transfers.ts";
+import { checkNoProposals, checkTransferTarget } from "./transfers.ts";
 import { checkViewProgress } from "./view-progress.ts";
 import { VoteLedger } from "./vote-ledger.ts";
 
@@ -58,8 +55,6 @@ interface ObservedProcess {
   lastApplied: LogIndex;
   /** An operator requested a membership change in this event loop iteration. */
   isMemberChangeRequested: boolean;
-  /** The term in which it last sent TimeoutNow. */
-  transferTerm: Term | null;
   /**
    * Checks each step of the Raft core, that is, its handling of one input. Null if those checks are
    * off.
@@ -213,7 +208,6 @@ export class ClusterChecker {
       view,
       lastApplied: core.view().lastApplied,
       isMemberChangeRequested: false,
-      transferTerm: null,
       stepMonitor: null,
     };
     this.#processes.set(node, observed);
@@ -269,7 +263,7 @@ export class ClusterChecker {
     const disk = this.#disks.get(node);
     if (disk !== undefined) checkDurableBeforeSend(node, to, message, disk);
     if (this.#bounds !== null) checkMessage(node, message, this.#bounds);
-    if (message.type === "TimeoutNow") this.#checkTransfer(node, to, message.term);
+    if (message.type === "TimeoutNow") this.#checkTransfer(node, to);
     if (message.type === "AppendEntries") {
       this.#elections.leaderSeen(message.term, node);
       for (const entry of message.entries) {
@@ -282,32 +276,16 @@ export class ClusterChecker {
     }
   }
 
-  #checkTransfer(node: NodeId, to: NodeId, term: Term): void {
+  #checkTransfer(node: NodeId, to: NodeId): void {
     const observed = this.#processes.get(node);
     const disk = this.#disks.get(to);
     if (observed === undefined || disk === undefined) return;
     const view = observed.core.view();
-    observed.transferTerm = term;
     // Disk damage may have just destroyed some of the target's entries. Count them as present,
     // because the leader cannot know of that loss yet.
     const hadAllEntries = disk.chainHashAt(view.lastLogIndex) !== null;
     const lastIndex = hadAllEntries ? view.lastLogIndex : disk.lastIndex;
     checkTransferTarget(node, view, { to, lastIndex }, (index) => observed.core.entryAt(index));
-  }
-
-  /**
-   * Checks that `node` may serve a read under its leader lease. That requires a quorum that will
-   * not yet vote for another node (Diss. §6.4.1). A server that is down counts towards that quorum,
-   * because a restarted server refuses to vote for a while.
-   */
-  checkLeaseRead(node: NodeId, { commitIndex, configuration }: RaftView, read: LeaseRead): void {
-    checkLeaseRead(node, read, this.history.highestSeenIndex);
-    const committed = this.#committedConfigurationAt(commitIndex).configuration;
-    checkLeaseQuorum(
-      node,
-      [committed, configuration],
-      (id) => id === node || this.#processes.get(id)?.stepMonitor?.mustRefuseToVote !== false,
-    );
   }
 
   becameDurable(node: NodeId, before: HardState, disk: SimDisk): void {
@@ -558,7 +536,7 @@ export class ClusterChecker {
   }
 
   #checkLeader(observed: ObservedProcess, before: RaftView, view: RaftView): void {
-    const { node, core, logMirror, transferTerm } = observed;
+    const { node, logMirror } = observed;
     if (before.role !== "leader" || before.currentTerm !== view.currentTerm) {
       this.#coverage.add("elections");
       this.#elections.leaderSeen(view.currentTerm, node);
@@ -566,7 +544,6 @@ export class ClusterChecker {
       const disk = this.#disks.get(node);
       if (disk !== undefined) checkOwnVote(node, view.currentTerm, disk);
     }
-    if (transferTerm === view.currentTerm) checkNoLease(node, core.leaseReadIndex());
     checkNoProposals(node, before, view, (index) => logMirror.entryAt(index));
     if (this.#bounds !== null) {
       checkInFlightLimits(node, view, this.#bounds, this.#largestEntryBytes);

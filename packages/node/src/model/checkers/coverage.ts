@@ -25,7 +25,6 @@
  * - `streamRuns`: runs over simulated TCP streams. `thinRuns`: runs over low-bandwidth links.
  * - `changedEntriesRefused`: entries that were corrupted in transit were rejected.
  * - `tidyingsFailed`: a background sync of the database failed.
- * - `readsAfterHiccups`: a leader answered a read just after a short pause.
  * - `quorumsKept`: a removal that would have lost the quorum was refused.
  * - `transactionsUnmet`: a transaction's comparison failed.
  * - `rangesOfThePast`: a range was read at an old revision.
@@ -84,7 +83,6 @@ export const COVERAGE_MARKS = [
   "newcomersPromoted",
   "silentNewcomersGivenUp",
   "removedServersTold",
-  "leaseReads",
   "disksDamaged",
   "snapshotsRotten",
   "wipes",
@@ -108,6 +106,8 @@ export const COVERAGE_MARKS = [
   "healsUndisturbed",
   "leadershipHandedOver",
   "deafLeadersReplaced",
+  "lastingFaultsOutlived",
+  "settingsChanged",
   "streamResets",
   "streamsResumed",
   "halfOpenLinks",
@@ -141,7 +141,6 @@ export const COVERAGE_MARKS = [
   "snapshotsForged",
   "forgedSnapshotsRefused",
   "tidyingsFailed",
-  "readsAfterHiccups",
   "formerMembersRefused",
   "unreadableMembersRefused",
   "quorumsKept",

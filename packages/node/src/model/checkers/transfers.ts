@@ -30,18 +30,6 @@ export function checkTransferTarget(
 }
 
 /**
- * After TimeoutNow, the target may campaign at any later time in the term, and the voters will not
- * wait for a lease to expire (Diss. §6.4.1). The leader must therefore serve no more lease reads.
- */
-export function checkNoLease(leader: NodeId, leaseReadIndex: LogIndex | null): void {
-  requireInvariant(
-    leaseReadIndex === null,
-    "Leadership Transfer",
-    () => `${leader} sent TimeoutNow, but would still serve lease reads`,
-  );
-}
-
-/**
  * During a transfer a leader accepts no commands, or the target might never catch up (Diss. §3.10).
  */
 export function checkNoProposals(

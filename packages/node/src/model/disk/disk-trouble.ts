@@ -9,6 +9,8 @@ export class DiskTrouble {
   isReadOnly = false;
   /** No sync completes before this time. */
   stalledUntilUs = 0;
+  /** Every sync of the log takes at least this long. */
+  syncMinUs = 0;
   /** The next sync to complete reports an error. */
   failsNextSync = false;
   /** The next background sync of the database, which no write waits for, reports an error. */
@@ -19,6 +21,7 @@ export class DiskTrouble {
     this.isFull = false;
     this.isReadOnly = false;
     this.stalledUntilUs = 0;
+    this.syncMinUs = 0;
     this.failsNextSync = false;
     this.failsNextTidying = false;
   }

@@ -69,7 +69,7 @@ export class QueryRequests {
    * has to wait, that read index stays valid, because the state only gets newer.
    */
   query(request: QueryRequest, done: ReplyCallback, context: RequestContext): void {
-    const { store, driver, clock } = this.#node;
+    const { store, clock } = this.#node;
     if (!store.hasApplication) {
       return done({ code: "invalid", message: "the cluster has no custom state machine to query" });
     }
@@ -77,8 +77,7 @@ export class QueryRequests {
     const query = { request, context, caller: context.caller, deadlineMs, done };
     const serve = (): void => this.#serve(query);
     if (request.consistency === "stale") this.#whenApplied(request.minIndex, done, serve);
-    else if (driver.leaseRead() === null) this.#reads.whenUpToDate(done, serve);
-    else serve();
+    else this.#reads.whenUpToDate(done, serve);
   }
 
   /** Call after entries were applied, or a snapshot was loaded. */
