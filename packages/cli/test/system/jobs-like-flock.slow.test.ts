@@ -39,14 +39,14 @@ const PLACES = {
 };
 const SPECIAL_JOBS = {
   "a worker in the background": "sh -c 'node worker.cjs & wait'",
-  "a worker that left the group": "sh -c 'trap : INT QUIT; setsid node worker.cjs; true'",
+  "a worker that left the group": "sh -c 'trap : INT QUIT TERM; setsid node worker.cjs; true'",
 };
 /** What a program sees on macOS: that name, and nothing in /proc. The kernel and ps stay the same. */
 const MACOS = `const fs = require("node:fs");
 Object.defineProperty(process, "platform", { value: "darwin" });
 for (const name of ["readFileSync", "readlinkSync"]) {
   const read = fs[name];
-  fs[name] = (path, ...rest) => read(String(path).replace(/^.proc/, "/nonexistent"), ...rest);
+  fs[name] = (path, ...rest) => read(String(path).startsWith("/proc") ? "/nonexistent" : path, ...rest);
 }
 require("node:module").syncBuiltinESMExports();`;
 /** It survives every signal, as a worker that is shutting down does, and ends when its folder says so. */

@@ -125,7 +125,8 @@ test("lock and watch run a user's program", async (context) => {
     await until("the message", () => stderr.includes("keeping the lock"), 10);
     assert.doesNotMatch(stderr, /SIGTERM/u);
     child.kill("SIGINT");
-    assert.deepEqual([await exited, told()], [[130, null], "term\n"]);
+    await until("SIGTERM", () => told() === "term\n", 10);
+    assert.deepEqual(await exited, [130, null]);
   });
 
   /** Starts the installed program in a process group of its own, with a job that logs its signals. */
