@@ -24,8 +24,6 @@ const LAG_MIN_MS = 1000;
  * the first, and the suspected node's revision in the second.
  */
 const LAG_CHECK_INTERVAL_COUNT = 2;
-/** After a node has lagged, new watches prefer other nodes for this long. */
-const AVOID_LAGGING_NODE_MS = 60_000;
 
 /** Probe replies older than this are ignored, because they no longer show the node's current state. */
 const REPLY_MAX_AGE_MS = 5000;
@@ -70,6 +68,8 @@ interface WatchedNode {
   readonly watchCountByStartKey: Map<string, number>;
   /** Consecutive intervals with neither events nor a reply to a probe. */
   silentIntervals: number;
+  /** Consecutive intervals without a successful probe, with or without events. */
+  unprovenIntervals: number;
   /** For how many more intervals this node's revision is compared with those of the other nodes. */
   lagCheckIntervalsLeft: number;
   /** The status request that is in flight to this node, or null if there is none. */
@@ -92,7 +92,6 @@ export class WatchedNodes {
   readonly #nodes: Map<string, WatchedNode> = new Map();
   readonly #probes: NodeProbes;
   #timer: StackTimer | null = null;
-  #laggingNode: { readonly endpoint: string; readonly untilMs: number } | null = null;
 
   constructor(context: CallContext) {
     this.#context = context;
@@ -105,16 +104,6 @@ export class WatchedNodes {
   }
 
   /**
-   * The endpoint of the node that watches were recently moved off because it lagged behind another
-   * node, or null.
-   */
-  get laggingEndpoint(): string | null {
-    const lagging = this.#laggingNode;
-    if (lagging === null) return null;
-    return this.#context.platform.stack.nowMs() < lagging.untilMs ? lagging.endpoint : null;
-  }
-
-  /**
    * A responsive node that already serves a watch with the same start key, if any. Such a node
    * sends the events for both watches in one message, which the client decodes once.
    */
@@ -124,7 +113,7 @@ export class WatchedNodes {
       if (
         watchCountByStartKey.has(key) &&
         silentIntervals === 0 &&
-        endpoint !== this.laggingEndpoint
+        this.#context.nodes.sick.failedAtMs(endpoint) === -Infinity
       ) {
         return endpoint;
       }
@@ -137,6 +126,7 @@ export class WatchedNodes {
       watches: new Set(),
       watchCountByStartKey: new Map(),
       silentIntervals: 0,
+      unprovenIntervals: 0,
       lagCheckIntervalsLeft: 0,
       statusRequest: null,
       health: { hasEvents: false, isCaughtUp: true, hasLeader: false },
@@ -199,13 +189,16 @@ export class WatchedNodes {
     // arrive. The node does not count as silent during that time.
     const isReceiving = this.#context.nodes.link(endpoint).idleMs("Watch") < this.#intervalMs;
     node.silentIntervals = hasEvents || isReceiving || isCaughtUp ? 0 : node.silentIntervals + 1;
+    node.unprovenIntervals = isCaughtUp ? 0 : node.unprovenIntervals + 1;
     node.lagCheckIntervalsLeft = isCaughtUp
       ? Math.max(0, node.lagCheckIntervalsLeft - 1)
       : LAG_CHECK_INTERVAL_COUNT;
     if (node.silentIntervals >= SILENT_INTERVALS_MAX) {
       const betterEndpoint = this.#probes.findMostAdvancedOtherNode(endpoint, 0)?.endpoint ?? null;
       const isWholeClusterSlow =
-        betterEndpoint === null && hasLeader && this.#isConnectedToOtherNode(endpoint);
+        betterEndpoint === null &&
+        hasLeader &&
+        this.#context.nodes.isConnectedToOtherNode(endpoint);
       if (!isWholeClusterSlow) {
         const message = `it has not caught up with the cluster for ${SILENT_INTERVALS_MAX * this.#intervalMs} ms`;
         this.#moveWatches(endpoint, node, message, betterEndpoint);
@@ -229,35 +222,33 @@ export class WatchedNodes {
    * requested after the other node's report.
    */
   #checkLag(endpoint: string, node: WatchedNode): LinkRequest {
-    const other = this.#probes.findMostAdvancedOtherNode(
-      endpoint,
-      this.#context.nodes.paced(LAG_MIN_MS),
-    );
-    return this.#context.nodes
-      .link(endpoint)
-      .request((requestId) => ({ type: "Status", requestId }), {
-        onReply: (reply) => {
-          node.statusRequest = null;
-          if (reply.type !== "StatusReply") return;
-          const { revision, leaderId } = reply.status;
-          node.health.hasLeader = leaderId !== null;
-          if (other === null || revision >= other.revision) return;
-          const message = `it lags at revision ${revision}, and ${other.endpoint} had reached ${other.revision} more than ${this.#context.nodes.paced(LAG_MIN_MS)} ms ago`;
-          this.#moveWatches(endpoint, node, message, other.endpoint);
-        },
-        onFailure: () => {
-          node.statusRequest = null;
-        },
-      });
+    const { nodes, platform } = this.#context;
+    const lagMinMs = nodes.paced(LAG_MIN_MS);
+    const other = this.#probes.findMostAdvancedOtherNode(endpoint, lagMinMs);
+    const sentMs = platform.stack.nowMs();
+    return nodes.link(endpoint).request((requestId) => ({ type: "Status", requestId }), {
+      onReply: (reply) => {
+        node.statusRequest = null;
+        if (reply.type !== "StatusReply") return;
+        const { revision, leaderId } = reply.status;
+        node.health.hasLeader = leaderId !== null;
+        // Behind a load balancer there is no other node to compare with. But a prompt status
+        // shows that neither this process nor its connection is what holds up the probes.
+        const isPrompt = platform.stack.nowMs() - sentMs < lagMinMs;
+        if (isPrompt && node.unprovenIntervals >= SILENT_INTERVALS_MAX) this.#noteFailure(endpoint);
+        if (other === null || revision >= other.revision) return;
+        const message = `it lags at revision ${revision}, and ${other.endpoint} had reached ${other.revision} more than ${lagMinMs} ms ago`;
+        this.#moveWatches(endpoint, node, message, other.endpoint);
+      },
+      onFailure: () => {
+        node.statusRequest = null;
+      },
+    });
   }
 
-  #isConnectedToOtherNode(endpoint: string): boolean {
-    const { nodes } = this.#context;
-    const nodeId = nodes.nodeIdAt(endpoint);
-    return nodes.endpoints.some((other) => {
-      const { isConnected, mismatch } = nodes.link(other);
-      return isConnected && mismatch === null && nodes.nodeIdAt(other) !== nodeId;
-    });
+  #noteFailure(endpoint: string): void {
+    const { nodes, platform } = this.#context;
+    nodes.sick.noteFailure(endpoint, platform.stack.nowMs() - this.#intervalMs);
   }
 
   #moveWatches(
@@ -266,9 +257,7 @@ export class WatchedNodes {
     message: string,
     betterEndpoint: string | null,
   ): void {
-    const untilMs =
-      this.#context.platform.stack.nowMs() + this.#context.nodes.paced(AVOID_LAGGING_NODE_MS);
-    if (betterEndpoint !== null) this.#laggingNode = { endpoint, untilMs };
+    this.#noteFailure(endpoint);
     const why =
       node.lastProbeError ?? new ConnectionError("timeout", endpoint, { message, accepted: true });
     for (const watch of node.watches) watch.leaveLaggingNode(endpoint, why, betterEndpoint);
