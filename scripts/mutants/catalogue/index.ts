@@ -15,6 +15,7 @@ import { PERMISSION_MUTANTS } from "./permissions.ts";
 import { RARE_INTERLEAVING_MUTANTS } from "./rare-interleavings.ts";
 import { RECOVERY_MUTANTS } from "./recovery.ts";
 import { REPLICATION_MUTANTS } from "./replication.ts";
+import { SICK_MEMBER_MUTANTS } from "./sick-members.ts";
 import { SIMULATED_ETCD_MUTANTS } from "./simulated-etcd.ts";
 import { SIMULATOR_MUTANTS } from "./simulator.ts";
 import { SNAPSHOT_AND_READ_MUTANTS } from "./snapshots-and-reads.ts";
@@ -36,6 +37,7 @@ const OF_RULES: readonly Mutant[] = [
   ...APPLICATION_MUTANTS,
   ...STATE_MACHINE_MUTANTS,
   ...MIRROR_MUTANTS,
+  ...SICK_MEMBER_MUTANTS,
   ...PERMISSION_MUTANTS,
   ...MISSED_BUG_MUTANTS,
   ...THIN_LINK_MUTANTS,

@@ -14,6 +14,7 @@ import { CommandChecker } from "./command-checker.ts";
 import { Deployment } from "./deployment.ts";
 import { checkIdleQueues } from "./idle-queues.ts";
 import { checkOutages } from "./outage-check.ts";
+import { checkSickMembers } from "./sick-members.ts";
 import { SimApplication } from "./sim-application.ts";
 import { SimCache } from "./sim-cache.ts";
 import { SimCommandClient } from "./sim-command-client.ts";
@@ -118,6 +119,7 @@ export async function runApplications(testbed: Testbed, plan: SimulationPlan): P
   else await checkIdleQueues(testbed, cluster, program);
   await checkBusyLockHolder(testbed, cluster, (endpoints) => program("busy", endpoints));
   await checkOneExtraScenario(testbed);
+  await checkSickMembers(testbed);
 }
 
 /** Ends the run with one randomly chosen scenario that needs a cluster of its own. */

@@ -183,6 +183,7 @@ export const APPLICATION_MARKS = [
   "watchesEndedByNewHistories",
   "mirrorsReloaded",
   "registrationsLost",
+  "sickMembersLeft",
 ] as const;
 
 /**
