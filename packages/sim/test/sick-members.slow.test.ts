@@ -75,7 +75,10 @@ simulate("a writer without a session leaves a follower that forwards too late", 
   program.run(async () => {
     await program.client.put("key", "old");
     testbed.streams.degrade(cluster.leader?.host ?? "", sick, { dropChance: 0, delayUs: 200_000 });
-    testbed.streams.degrade(sick, cluster.leader?.host ?? "", { dropChance: 0, delayUs: 1_400_000 });
+    testbed.streams.degrade(sick, cluster.leader?.host ?? "", {
+      dropChance: 0,
+      delayUs: 1_400_000,
+    });
     while (outcomes.length < 2) {
       const result = await resultOrError(program.client.put("key", "new"));
       outcomes.push(result instanceof Error ? result.code : "ok");

@@ -272,9 +272,9 @@ export const APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "watch-avoids-its-only-node",
-    file: `${CLIENT}/store/watch.ts`,
-    find: "stopSearch = startSearch(null);",
-    replace: "stopSearch = startSearch(this.#failedEndpoint);",
+    file: `${CLIENT}/connection/node-search.ts`,
+    find: "failedAtMs === -Infinity || this.#isOverdue()",
+    replace: "failedAtMs === -Infinity",
     test: WATCHES,
   },
   {
