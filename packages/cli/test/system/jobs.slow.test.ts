@@ -10,7 +10,7 @@ import { killOnExit } from "@quorate/testkit/process-exit";
 
 import { observeProcess } from "../../src/process/process-identity.ts";
 import { LocalQuorate, PROGRAM } from "./local-quorate.ts";
-import { signalFamily } from "./process-family.ts";
+import { childrenOf, signalFamily } from "./process-family.ts";
 
 /** It has no subshell, which a signal could kill and so end the loop. */
 const LOOP = "i=0; while [ $((i += 1)) -le 600 ]; do sleep 0.1; done";
@@ -168,6 +168,29 @@ test("lock and watch run a user's program", async (context) => {
     assert.equal(observeProcess(jobPid), null);
     assert.deepEqual(told().trim().split("\n").slice(1).toSorted(), ["USR1", "USR2"]);
   });
+
+  await context.test(
+    "a signal to the children of lock does not swallow one to lock",
+    { skip: process.platform !== "linux" && "it needs /proc" },
+    async () => {
+      writeFileSync(file, "");
+      const script = `trap 'echo HUP >>"$0"' HUP; trap exit USR2; echo started >>"$0"; while :; do sleep 0.05; done`;
+      const { pid = assert.fail() } = killOnExit(
+        spawn(process.execPath, [PROGRAM, "lock", "children", "--", "sh", "-c", script, file], {
+          env: quorate.environment(),
+          detached: true,
+          stdio: "ignore",
+        }),
+      );
+      await until("the job to start", () => told() !== "", 10);
+      for (const child of childrenOf(pid)) process.kill(child, "SIGHUP");
+      await until("the first SIGHUP", () => told() === "started\nHUP\n", 10);
+      process.kill(pid, "SIGHUP");
+      await until("the second SIGHUP", () => told() === "started\nHUP\nHUP\n", 10);
+      process.kill(pid, "SIGUSR2");
+      await until("lock to end", () => observeProcess(pid) === null, 10);
+    },
+  );
 
   for (const [what, args, name] of [
     ["every process", ["lock", "l"], ""],

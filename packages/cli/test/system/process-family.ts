@@ -9,11 +9,14 @@ function readProc(pid: number, file: string): string {
   }
 }
 
-function familyOf(pid: number): number[] {
-  const children = readdirSync("/proc")
+export function childrenOf(pid: number): number[] {
+  return readdirSync("/proc")
     .map(Number)
     .filter((other) => other > 0 && readProc(other, "status").includes(`\nPPid:\t${pid}\n`));
-  return [pid, ...children.flatMap(familyOf)];
+}
+
+function familyOf(pid: number): number[] {
+  return [pid, ...childrenOf(pid).flatMap(familyOf)];
 }
 
 /**

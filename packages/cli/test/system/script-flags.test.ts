@@ -82,19 +82,21 @@ test("lock --wait", async (context) => {
     assert.equal((await waiter).code, 42);
   });
 
-  await context.test("belongs to the command if it follows the command's name", async () => {
-    const echo = async (...words: string[]): Promise<string[]> => {
-      const { stdout, stderr } = await quorate.runApart(["lock", "l", ...words]);
-      return [stdout, stderr];
-    };
-    assert.deepEqual(await echo("echo", "a", "--wait"), ["a --wait\n", ""]);
-    assert.deepEqual(await echo("--wait", "0", "echo", "--wait=5m"), ["--wait=5m\n", ""]);
-    const [stdout, stderr = ""] = await echo("echo", "a", "--ttl", "5");
-    assert.equal(stdout, "a\n");
-    assert.match(stderr, /^warning: --ttl goes to quorate/u);
-    const unknown = await quorate.fail(2, "lock", "l", "--wiat", "0", "--", "true");
-    assert.match(unknown.stderr, /^error: unknown option '--wiat'/u);
-  });
+  await context.test(
+    "is taken out of the command with a warning, like the other flags",
+    async () => {
+      const echo = async (...words: string[]): Promise<string[]> => {
+        const { stdout, stderr } = await quorate.runApart(["lock", "l", ...words]);
+        return [stdout, stderr];
+      };
+      assert.deepEqual(await echo("--wait", "30", "--", "echo", "--wait"), ["--wait\n", ""]);
+      const [stdout, stderr = ""] = await echo("echo", "a", "--wait", "0");
+      assert.equal(stdout, "a\n");
+      assert.match(stderr, /^warning: --wait goes to quorate/u);
+      const unknown = await quorate.fail(2, "lock", "l", "--wiat", "0", "--", "true");
+      assert.match(unknown.stderr, /^error: unknown option '--wiat'/u);
+    },
+  );
 
   await context.test("reports a lost cluster as unreachable, not as a held lock", async (inner) => {
     await hold();
