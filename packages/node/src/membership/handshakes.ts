@@ -147,6 +147,7 @@ export class Handshakes {
     return dropEpochsToFit({
       ...hello,
       standing: reportedRaftState,
+      electionTimeoutMs: Math.ceil(this.#node.identity.electionTimeoutMs),
       ...this.#forkDetectionFields(),
       ...this.#upgradeHoldFields(),
       ...(etcdUrl === undefined ? {} : { etcdUrl }),

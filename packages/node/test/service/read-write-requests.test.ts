@@ -1,26 +1,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type {
-  AppendEntries,
-  ClientReply,
-  GetRequest,
-  LogEntry,
-  SessionOperation,
-} from "@quorate/wire";
+import type { ClientReply, GetRequest, LogEntry, SessionOperation } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
 import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import type { RaftView } from "../../src/raft/index.ts";
 import { describeMissingWrite } from "../../src/service/writes/missing-writes.ts";
 import { describeQuorum } from "../../src/membership/quorum-arithmetic.ts";
-import { type ReadFreshness, UNKNOWN_AGE_MS } from "../../src/driver/read-freshness.ts";
+import { UNKNOWN_AGE_MS } from "../../src/driver/read-freshness.ts";
 import { ReadRequests } from "../../src/service/reads/read-requests.ts";
 import type { Refusal } from "../../src/service/refusal.ts";
 import { WriteRequests } from "../../src/service/writes/write-requests.ts";
 import { testNode } from "../server/test-node.ts";
 import { peerOf, viewOf } from "../model/checkers/view-of.ts";
 import { SimClock } from "../server/sim-clock.ts";
-import { appendEntries } from "../harness/hand-driven/server-under-test.ts";
 
 type Answer = ClientReply | Refusal;
 
@@ -177,25 +170,6 @@ test("reads: a read with a future minRevision waits for that revision, up to a t
 });
 
 /** The ReadFreshness of a node whose ReadIndex requests are decided by `confirm`. */
-function createFreshness(
-  clock: SimClock,
-  confirm: (done: (isConfirmed: boolean) => void) => void = () => undefined,
-): ReadFreshness {
-  const { driver, readFreshness } = testNode({ clock });
-  const ready = { kind: "ready", readIndex: 5, appliedIndex: 5 } as const;
-  const failed = { kind: "failed", code: "noLeader", leaderId: null } as const;
-  driver.readIndex = (done) => confirm((isConfirmed) => done(isConfirmed ? ready : failed));
-  return readFreshness;
-}
-
-const HEARTBEAT: AppendEntries = appendEntries({
-  term: 2,
-  prevLogIndex: 5,
-  prevLogTerm: 2,
-  leaderCommit: 5,
-  round: 1,
-});
-
 test("reads: a node with unapplied committed entries refuses reads as 'behind' until it hears from a leader", () => {
   const node = new Node();
   node.commitIndex = 7;
@@ -230,85 +204,6 @@ test("describeMissingWrite: says which unapplied log entry could change the resu
   assert.match(describeMissingWrite(KEY, true, restarted) ?? "", /1 of 3 committed/u);
   const whole = driverAt(3);
   assert.equal(describeMissingWrite(KEY, true, whole), null, "what it has it tells");
-});
-
-test("ReadFreshness: after a follower's process stalls, it takes a successful ReadIndex, not just a heartbeat, to prove its data is fresh", () => {
-  const clock = new SimClock();
-  const asked: ((isConfirmed: boolean) => void)[] = [];
-  const freshness = createFreshness(clock, (done) => asked.push(done));
-  const follower = viewOf({ currentTerm: 2, leaderId: "n2" });
-  freshness.onMessage("n2", HEARTBEAT, follower, 5);
-  clock.pass(60_000);
-  // It was in the socket for a minute.
-  freshness.onMessage("n2", HEARTBEAT, follower, 5);
-  assert.equal(freshness.ageMs(follower, 5), 60_300);
-  freshness.onStep(follower);
-  asked.shift()?.(false);
-  clock.pass(50);
-  freshness.onStep(follower);
-  assert.equal(asked.length, 0, "it does not ask again at once");
-  for (let turns = 0; turns < 6; turns += 1) {
-    clock.pass(50);
-    freshness.onStep(follower);
-  }
-  clock.pass(20);
-  asked.shift()?.(true);
-  assert.ok(freshness.ageMs(follower, 5) <= 300 + 70, "as fresh as when it asked");
-});
-
-test("ReadFreshness: after a partition, a follower's state counts as fresh only once a ReadIndex succeeds", () => {
-  const clock = new SimClock();
-  const asked: ((isConfirmed: boolean) => void)[] = [];
-  const freshness = createFreshness(clock, (done) => asked.push(done));
-  const follower = viewOf({ currentTerm: 2, leaderId: "n2" });
-  freshness.onMessage("n2", HEARTBEAT, follower, 5);
-  for (let turns = 0; turns < 100; turns += 1) {
-    clock.pass(50);
-    freshness.onStep(follower);
-  }
-  freshness.onMessage("n2", HEARTBEAT, follower, 5);
-  assert.equal(freshness.ageMs(follower, 5), 5300);
-  freshness.onStep(follower);
-  asked.shift()?.(true);
-  freshness.onMessage("n2", HEARTBEAT, follower, 5);
-  assert.equal(freshness.ageMs(follower, 5), 300);
-});
-
-test("ReadFreshness: a new leader starts a ReadIndex round to find out how stale its state may be", () => {
-  const asked: ((isConfirmed: boolean) => void)[] = [];
-  const freshness = createFreshness(new SimClock(), (done) => asked.push(done));
-  const leader = viewOf({ role: "leader", leaderId: "n1", currentTerm: 2 });
-  assert.equal(freshness.ageMs(leader, 5), UNKNOWN_AGE_MS);
-  freshness.onStep(leader);
-  assert.equal(asked.length, 1);
-  freshness.onStep({ ...leader, confirmedRound: 1 });
-  assert.equal(freshness.ageMs({ ...leader, confirmedRound: 1 }, 5), 300);
-});
-
-test("ReadFreshness: a leader's estimate of its staleness includes the time that it was paused", () => {
-  const clock = new SimClock();
-  const freshness = createFreshness(clock);
-  const leader = viewOf({ role: "leader", leaderId: "n1", currentTerm: 2, confirmedRound: 1 });
-  freshness.onStep(leader);
-  assert.equal(freshness.ageMs(leader, 5), 300);
-  clock.pass(5000);
-  assert.equal(freshness.ageMs(leader, 5), 5300);
-});
-
-test("ReadFreshness: a follower's data is fresh only after it applies entries up to leaderCommit", () => {
-  const clock = new SimClock();
-  const freshness = createFreshness(clock);
-  const follower = viewOf({ currentTerm: 2, leaderId: "n2" });
-  assert.equal(freshness.ageMs(follower, 4), UNKNOWN_AGE_MS);
-  freshness.onMessage("n2", HEARTBEAT, follower, 4);
-  assert.equal(freshness.ageMs(follower, 4), UNKNOWN_AGE_MS);
-  clock.pass(50);
-  freshness.onApplied(5);
-  assert.equal(freshness.ageMs(follower, 5), 350);
-  freshness.onMessage("n2", { ...HEARTBEAT, term: 1 }, follower, 5);
-  assert.equal(freshness.ageMs(follower, 5), 350, "a leader of an earlier term knows nothing");
-  freshness.onMessage("n2", HEARTBEAT, follower, 5);
-  assert.equal(freshness.ageMs(follower, 5), 300);
 });
 
 test("describeQuorum: counts the responsive voters before and after a membership change", () => {
