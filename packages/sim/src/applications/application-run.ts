@@ -13,7 +13,7 @@ import { checkBusyLockHolder } from "./busy-holder.ts";
 import { CommandChecker } from "./command-checker.ts";
 import { Deployment } from "./deployment.ts";
 import { checkIdleQueues } from "./idle-queues.ts";
-import { checkOutages } from "./outage-check.ts";
+import { checkFailedTransfer, checkOutages } from "./outage-check.ts";
 import { checkSickMembers } from "./sick-members.ts";
 import { SimApplication } from "./sim-application.ts";
 import { SimCache } from "./sim-cache.ts";
@@ -37,6 +37,7 @@ const LIVENESS_LIMIT_MS = 30_000;
 const FAULT_TIME_FACTOR = 3;
 const TIGHT_MEMORY_BUDGET_CHANCE = 0.15;
 const SLOW_MEMBER_CHANCE = 0.1;
+const FAILED_TRANSFER_CHANCE = 0.15;
 const MISSING_INITIAL_MEMBER_CHANCE = 0.3;
 const LOCK_ACQUISITIONS_AFTER_FAULTS = 15;
 
@@ -128,6 +129,8 @@ async function checkOneExtraScenario(testbed: Testbed): Promise<void> {
     await checkTightBudget(testbed);
   } else if (testbed.random.fork("has a slow member").chance(SLOW_MEMBER_CHANCE)) {
     await checkSlowMember(testbed);
+  } else if (testbed.random.fork("fails to transfer").chance(FAILED_TRANSFER_CHANCE)) {
+    await checkFailedTransfer(testbed);
   } else if (testbed.random.fork("lacks a founder").chance(MISSING_INITIAL_MEMBER_CHANCE)) {
     await checkMissingInitialMember(testbed);
   } else {

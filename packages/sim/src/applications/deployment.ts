@@ -2,6 +2,7 @@ import type { WatchEvent, LogEntry } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
 import type { KvResult } from "@quorate/node/internal/kv/commands/kv-result";
 import type { KvStateMachine } from "@quorate/node/internal/kv/kv-state-machine";
+import { assert } from "@quorate/node/internal/raft/index";
 import { nodeNames } from "../campaign/simulation-plan.ts";
 import { simAddress } from "../network/sim-fabric.ts";
 import { SimNode } from "../machine/sim-node.ts";
@@ -91,6 +92,22 @@ export class Deployment {
 
   get leader(): SimNode | null {
     return this.#servers.find(({ isLeader }) => isLeader) ?? null;
+  }
+
+  /** Creates a server with an empty disk, on a host of the same name. It is down, and not a member. */
+  addServer(nodeId: string): SimNode {
+    const [founder] = this.#servers;
+    assert(founder !== undefined, "a cluster without servers");
+    const configuration = configurationOf({ voters: [] });
+    const plan = { nodeId, incarnation: nodeId, configuration, staysLearner: false };
+    const own = { name: nodeId, machine: nodeId, instanceId: nodeId, initialCluster: [] };
+    const server = new SimNode(
+      this.#testbed,
+      { ...founder.settings, ...own, ...this.#createRecordingHooks() },
+      new MemberData(plan, founder.data.checker),
+    );
+    this.#servers = [...this.#servers, server];
+    return server;
   }
 
   start(): void {

@@ -1,8 +1,9 @@
 import type { LeaseId } from "@quorate/wire";
 import { RequestError } from "@quorate/client/lib";
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
-import { resultOrError, type SimProgram } from "../clients/sim-program.ts";
-import type { Deployment } from "./deployment.ts";
+import { resultOrError, SimProgram } from "../clients/sim-program.ts";
+import { NODE_DEFAULTS } from "../machine/node-settings.ts";
+import { Deployment } from "./deployment.ts";
 import { beginOutage, OUTAGE_KINDS, type OutageKind } from "./outage.ts";
 import type { Testbed } from "../machine/testbed.ts";
 
@@ -98,6 +99,27 @@ export async function checkOutages(
   );
   cluster.onChange = onChange;
   holders.stop();
+}
+
+/** Checks leases while a leader with a long election timeout tries in vain to hand over. */
+export async function checkFailedTransfer(testbed: Testbed): Promise<void> {
+  const random = testbed.random.fork("failed transfer");
+  const electionTicks = random.between(300, 700);
+  const cluster = new Deployment(testbed, {
+    name: "patient",
+    hosts: ["patient1", "patient2", "patient3"],
+    raft: { ...NODE_DEFAULTS.raft, heartbeatTicks: 10, electionTicks },
+  });
+  cluster.start();
+  await testbed.runUntil(() => cluster.leader !== null, SETUP_LIMIT_MS);
+  const { endpoints } = cluster;
+  const durationMs = electionTicks * NODE_DEFAULTS.tickIntervalMs;
+  await checkOutages(
+    testbed,
+    cluster,
+    (name) => new SimProgram(`patient-${name}`, testbed, random, { endpoints }),
+    { outages: [{ kind: "failedTransfer", durationMs }], gapMs: 0, hasFailover: false },
+  );
 }
 
 /**

@@ -15,7 +15,8 @@ export const OUTAGE_KINDS = [
   "disksFull",
 ] as const;
 
-export type OutageKind = (typeof OUTAGE_KINDS)[number];
+/** A `failedTransfer` of leadership lasts for one election timeout, so it needs a long one. */
+export type OutageKind = (typeof OUTAGE_KINDS)[number] | "failedTransfer";
 
 /** Stops the cluster from committing until the returned function is called. */
 export function beginOutage(
@@ -29,8 +30,12 @@ export function beginOutage(
   const servers = random.shuffle(cluster.servers);
   const followers = servers.length === 1 ? servers : servers.filter((server) => server !== leader);
   const majority = servers.slice(0, Math.floor(servers.length / 2) + 1);
-  const affected =
-    kind === "quorumDown" ? majority : kind === "followersStalled" ? followers : servers;
+  const groups: Partial<Record<OutageKind, typeof servers>> = {
+    quorumDown: majority,
+    followersStalled: followers,
+    failedTransfer: followers.slice(0, 1),
+  };
+  const affected = groups[kind] ?? servers;
   testbed.trace.record("outage", kind, 0);
   testbed.coverage.add("outages");
   const repairs = affected.map((server): (() => void) => {
@@ -41,6 +46,9 @@ export function beginOutage(
         server.crash(random.chance(0.5));
         return () => restart(host);
       case "partition":
+        return testbed.partition(host, hosts);
+      case "failedTransfer":
+        leader?.transferLeadership(server.id, () => undefined);
         return testbed.partition(host, hosts);
       case "frozen":
         process?.pause();

@@ -94,7 +94,7 @@ async function checkRemoval(cluster: SimCluster, node: SimNode): Promise<void> {
  * Adds a learner that the leader will promote automatically once it has caught up. The
  * configuration lists such learners in `staging`.
  */
-async function addStagingLearner(cluster: SimCluster, id: NodeId): Promise<void> {
+export async function addStagingLearner(cluster: SimCluster, id: NodeId): Promise<void> {
   await changeMembership(cluster, `${id} is not added`, (current, configuration) =>
     allMembers(configuration).includes(id)
       ? null
@@ -137,7 +137,7 @@ export async function changeMembership(
 }
 
 /** Whether `id` is a voter in a committed configuration, and joint consensus has ended. */
-function isPromoted(cluster: SimCluster, id: NodeId): boolean {
+export function isPromoted(cluster: SimCluster, id: NodeId): boolean {
   const view = cluster.leader()?.view() ?? null;
   if (view === null || view.configurationIndex > view.commitIndex) return false;
   const { voters, votersOutgoing } = view.configuration;

@@ -67,7 +67,7 @@ export async function forceSnapshotConflict(
 }
 
 /** Whether `node` has applied the leader's whole log and reached the same state. */
-function isCaughtUp(node: SimNode, leader: SimNode | null): boolean {
+export function isCaughtUp(node: SimNode, leader: SimNode | null): boolean {
   const [nodeState, leaderState] = [node.appliedState(), leader?.appliedState() ?? null];
   if (nodeState === null || leaderState === null) return false;
   const hasAppliedWholeLog = nodeState.lastApplied === leader?.view()?.lastLogIndex;
@@ -78,7 +78,7 @@ function isCaughtUp(node: SimNode, leader: SimNode | null): boolean {
   );
 }
 
-class LogFiller {
+export class LogFiller {
   readonly #cluster: SimCluster;
   readonly #plan: SimulationPlan;
   #writeCount = 0;
@@ -94,7 +94,7 @@ class LogFiller {
   write(node: SimNode, count: number, valueBytes: number, onApplied = (): void => undefined): void {
     const key = Buffer.from("snapshot check");
     for (let left = count; left > 0; left--) {
-      const uniquePrefix = Buffer.from(`${++this.#writeCount} `);
+      const uniquePrefix = Buffer.from(`${this.#cluster.scheduler.nowUs} ${++this.#writeCount} `);
       const value = Buffer.concat([uniquePrefix, Buffer.alloc(valueBytes, "-")]);
       node.propose(encodeCommand({ kind: "put", key, value }), ({ kind }) => {
         if (kind === "applied") onApplied();
@@ -136,7 +136,7 @@ class LogFiller {
   }
 }
 
-function addLearner(leader: SimNode, { id }: SimNode): void {
+export function addLearner(leader: SimNode, { id }: SimNode): void {
   const configuration = leader.view()?.configuration;
   if (configuration === undefined) return;
   const { voters, learners, staging } = configuration;

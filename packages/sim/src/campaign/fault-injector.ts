@@ -49,6 +49,7 @@ export class FaultInjector {
       ["clockJump", () => this.#jumpClock(this.#anyNode())],
       ["clockStall", () => this.#stallClock(this.#leaderOrAny())],
       ["longPause", () => this.#pauseLong(this.#anyNode())],
+      ["snapshotRot", () => cluster.rotSnapshot(this.#leaderOrAny())],
     ];
     const enabledActions = (candidates: typeof actions): readonly (() => void)[] =>
       candidates.filter(([fault]) => plan.faults.has(fault)).map(([, action]) => action);
@@ -65,6 +66,10 @@ export class FaultInjector {
   /** Stops injecting. Existing faults remain until {@link SimCluster.endFaults}. */
   stop(): void {
     this.#isActive = false;
+    // Only a start shows whether a rotten snapshot has cost the node its data.
+    for (const node of this.#cluster.nodes) {
+      if (node.isDataLostOrCorrupted) this.#cluster.crash(node);
+    }
   }
 
   #scheduleNext(actions: readonly (() => void)[], gapMeanUs: number): void {

@@ -80,17 +80,27 @@ export const ELECTION_FAULTS = ["plainElections", "earlyTimeout"] as const;
  */
 export const LONG_FAULTS = ["lasting", "rollingChange"] as const;
 
+/**
+ * Faults that strike at random, and are then staged once more in a healthy cluster.
+ * - `snapshotRot` corrupts the snapshot file of a running node.
+ * - `memberChurn` changes members often, and loses a leader's change. It needs byte streams,
+ *   because only they have the real admission of peers.
+ */
+export const STAGED_FAULTS = ["snapshotRot", "memberChurn"] as const;
+
 export type Fault = (
   | typeof COMMON_FAULTS
   | typeof STREAM_FAULTS
   | typeof ELECTION_FAULTS
   | typeof LONG_FAULTS
+  | typeof STAGED_FAULTS
 )[number];
 export const FAULTS: readonly Fault[] = [
   ...COMMON_FAULTS,
   ...STREAM_FAULTS,
   ...ELECTION_FAULTS,
   ...LONG_FAULTS,
+  ...STAGED_FAULTS,
 ];
 
 /** The network model: whole messages, byte streams, or `thin` (byte streams with limited bandwidth). */

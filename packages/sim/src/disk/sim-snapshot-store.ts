@@ -274,13 +274,15 @@ export class SimSnapshotStore implements SnapshotStore {
     const { lastIncludedIndex, lastIncludedTerm } = current();
     const file = files.wholeAt(lastIncludedIndex, lastIncludedTerm);
     if (file === null) return null;
-    const bytes = bytesOf(file);
+    file.pieces = [bytesOf(file)];
     const callGuard = new CallGuard(readLater);
     return {
       name: file.name,
-      totalBytes: bytes.length,
+      totalBytes: file.sizeBytes,
       read: (offset, into, done) => {
         callGuard.begin(() => {
+          // The file may have rotted since it was opened.
+          const [bytes = new Uint8Array()] = file.pieces;
           const piece = bytes.subarray(offset, offset + into.length);
           into.set(piece);
           done(into.subarray(0, piece.length));

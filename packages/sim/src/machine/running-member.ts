@@ -166,14 +166,18 @@ export class RunningMember {
   };
 
   #createObserver(): DriverObserver<KvResult> {
-    const { coverage, trace, streams } = this.#bootContext.world;
+    const { coverage, trace, streams, staleAgeChecker } = this.#bootContext.world;
+    const { raft, tickIntervalMs } = this.#bootContext.settings;
     const { data, stateMachine } = this;
     const { id } = data;
     return {
       onMessageSent: (to, message) => {
         data.checker.messageSent(id, to, message);
         if (streams !== null) trace.record("send", id, to, message);
+        staleAgeChecker?.messageSent(id, to, message);
       },
+      onMessageReceived: (from, message) =>
+        staleAgeChecker?.messageReceived(from, id, message, raft.electionTicks * tickIntervalMs),
       onApplied: (entry, result) => {
         const { checker } = data;
         checker.entryApplied(id, entry, result, stateMachine.stateHash());

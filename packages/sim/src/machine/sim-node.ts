@@ -117,6 +117,11 @@ export class SimNode {
     return this.#processContext !== null;
   }
 
+  /** Whether the node has restored its state, and takes part in the cluster. */
+  get isListening(): boolean {
+    return this.#listeningMember !== null;
+  }
+
   get isPaused(): boolean {
     return this.process?.isPaused ?? false;
   }
@@ -187,7 +192,7 @@ export class SimNode {
     }
   }
 
-  /** Corrupts one byte of the stopped node's snapshot. Returns whether it has a snapshot. */
+  /** Corrupts one byte of the node's snapshot. Returns whether it has a snapshot. */
   corruptSnapshot(pickOffset: (sizeBytes: number) => number): boolean {
     const { lastIncludedIndex, lastIncludedTerm } = this.disk.snapshot;
     const isCorrupted = this.data.snapshots.rot(lastIncludedIndex, lastIncludedTerm, pickOffset);

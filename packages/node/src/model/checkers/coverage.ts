@@ -226,6 +226,7 @@ export const STATE_MACHINE_MARKS = [
   "journalsCompacted",
   "copiesCaughtUp",
   "abandonedCommandsRefused",
+  "stateMachineMembersChanged",
 ] as const;
 
 const ALL_MARKS: readonly CoverageMark[] = [
