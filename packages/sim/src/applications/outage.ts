@@ -49,7 +49,9 @@ export function beginOutage(
         return testbed.partition(host, hosts);
       case "failedTransfer":
         leader?.transferLeadership(server.id, () => undefined);
-        return testbed.partition(host, hosts);
+        // The target stays cut off, because a late TimeoutNow would begin a second outage.
+        testbed.partition(host, hosts);
+        return () => undefined;
       case "frozen":
         process?.pause();
         return () => process?.resume();
