@@ -89,6 +89,112 @@ simulate("a writer without a session leaves a follower that forwards too late", 
   assert.deepEqual(outcomes, ["timeout", "ok"]);
 });
 
+/** Puts and gets five times a second, and returns how many puts succeed in the last of `durationMs`. */
+async function latePuts(
+  testbed: Testbed,
+  program: SimProgram,
+  durationMs: number,
+): Promise<number> {
+  const fromMs = testbed.nowMs + durationMs - 1000;
+  let count = 0;
+  const repeat = (action: () => Promise<unknown>): void =>
+    program.run(async () => {
+      for (;;) await Promise.all([resultOrError(action()), program.sleep(200)]);
+    });
+  repeat(() => program.client.get("key"));
+  repeat(() => program.client.put("key", "new").then(() => testbed.nowMs > fromMs && count++));
+  await testbed.runFor(durationMs);
+  return count;
+}
+
+simulate("a client leaves a follower that serves its reads but cannot forward", async (testbed) => {
+  const cluster = await startCluster(testbed, 3);
+  const leader = cluster.leader ?? assert.fail();
+  const picks = followersOf(cluster).slice(0, 1);
+  const port = Number(leader.address.split(":")[1]);
+  const sick = picks[0]?.host;
+  const connect = testbed.streams.connect.bind(testbed.streams);
+  // New connections from that follower to the leader are refused, and the open ones work.
+  testbed.streams.connect = (from, process, address) =>
+    connect(
+      from,
+      process,
+      from === sick && address.host === leader.host ? { ...address, port: port + 1 } : address,
+    );
+  const program = new SimProgram("client", testbed, testbed.random, {
+    endpoints: [simAddress(BALANCER_HOST)],
+    balancer: () => (picks.pop() ?? leader).host,
+  });
+  assert.ok((await latePuts(testbed, program, 10_000)) >= 4);
+});
+
+simulate("a client leaves the two sick members that its two balancers picked", async (testbed) => {
+  const cluster = await startCluster(testbed, 5);
+  const picks = followersOf(cluster).slice(0, 2);
+  const sickHosts = picks.map(({ host }) => host);
+  const leader = cluster.leader ?? assert.fail();
+  const program = new SimProgram("client", testbed, testbed.random, {
+    endpoints: [simAddress(BALANCER_HOST), simAddress(`${BALANCER_HOST}2`)],
+    balancer: () => (picks.pop() ?? leader).host,
+  });
+  program.run(async () => void (await program.client.put("key", "old")));
+  await testbed.runFor(2000);
+  for (const host of sickHosts) testbed.partition(host, cluster.hosts);
+  assert.ok((await latePuts(testbed, program, 10_000)) >= 4);
+});
+
+simulate("after a rolling restart, stale reads use every member again", async (testbed, t) => {
+  const cluster = await startCluster(testbed, 3);
+  const program = new SimProgram("client", testbed, testbed.random, {
+    endpoints: cluster.endpoints,
+  });
+  program.run(async () => {
+    for await (const _ of program.client.watch("key"));
+  });
+  for (const node of cluster.servers) {
+    await testbed.runFor(3000);
+    node.crash();
+    node.start();
+  }
+  await testbed.runFor(3000);
+  const transmit = t.mock.method(testbed.streams, "transmit");
+  program.run(async () => {
+    for (const endpoint of cluster.endpoints) await program.client.status(endpoint);
+    for (let count = 0; count < 6; count++) {
+      await program.client.get("needle", { consistency: "stale" });
+    }
+  });
+  await testbed.runFor(1000);
+  const reads = transmit.mock.calls.filter(({ arguments: [, bytes] }) =>
+    Buffer.from(bytes ?? []).includes("needle"),
+  );
+  assert.equal(new Set(reads.map(({ arguments: [socket] }) => socket)).size, 3);
+});
+
+simulate(
+  "a large entry that takes seconds to reach a majority causes no election",
+  async (testbed) => {
+    const cluster = await startCluster(testbed, 5);
+    const term = cluster.leader?.view()?.currentTerm;
+    for (const { host } of followersOf(cluster).slice(1)) {
+      testbed.streams.links.limit(host, { down: { bytesPerMs: 200, delayUs: 5000 } });
+    }
+    const program = new SimProgram("client", testbed, testbed.random, {
+      endpoints: cluster.endpoints,
+      timeoutMs: 20_000,
+    });
+    const startMs = testbed.nowMs;
+    let tookMs = 0;
+    program.run(async () => {
+      await program.client.put("large", Buffer.alloc(1_000_000));
+      tookMs = testbed.nowMs - startMs;
+    });
+    await testbed.runFor(10_000);
+    assert.equal(cluster.leader?.view()?.currentTerm, term);
+    assert.ok(tookMs > 4000, `${tookMs} ms`);
+  },
+);
+
 function followersOf({ servers }: Deployment): SimNode[] {
   return servers.filter(({ isLeader }) => !isLeader);
 }

@@ -26,10 +26,17 @@ interface Nodes {
   readonly leaderEndpoint: string | null;
   readonly isForwarding: boolean;
   link(endpoint: string): NodeLink;
-  nodeIdAt(endpoint: string): NodeId | null;
   isMemberAddress(endpoint: string): boolean;
-  isConnectedToOtherNode(endpoint: string): boolean;
+  isConnectedToMajority(): boolean;
   paced(usualMs: number): number;
+}
+
+/** The latest series of failures of one process. A restart gives a member a new start. */
+interface Failures {
+  readonly nodeId: NodeId;
+  readonly bootId: string;
+  readonly sinceMs: number;
+  readonly lastMs: number;
 }
 
 /**
@@ -39,8 +46,7 @@ interface Nodes {
 export class SickMembers {
   readonly #nodes: Nodes;
   readonly #stack: NetworkStack;
-  /** Each member's latest series of failures. */
-  readonly #failures = new Map<NodeId | null, { sinceMs: number; lastMs: number }>();
+  readonly #failures = new Map<NodeId, Failures>();
   #reconnectedAtMs = -Infinity;
 
   constructor(nodes: Nodes, stack: NetworkStack) {
@@ -50,12 +56,9 @@ export class SickMembers {
 
   /** When the member at `endpoint` last failed, or -Infinity. Of two members, prefer the lower value. */
   failedAtMs(endpoint: string): number {
-    if (this.#failures.size === 0) return -Infinity;
-    const nodeId = this.#nodes.nodeIdAt(endpoint);
-    const lastMs = this.#failures.get(nodeId)?.lastMs ?? -Infinity;
-    if (this.#stack.nowMs() - lastMs < this.#nodes.paced(AVOID_MS)) return lastMs;
-    this.#failures.delete(nodeId);
-    return -Infinity;
+    const lastMs = this.#failuresAt(endpoint)?.lastMs;
+    if (lastMs === undefined) return -Infinity;
+    return this.#stack.nowMs() - lastMs < this.#nodes.paced(AVOID_MS) ? lastMs : -Infinity;
   }
 
   /**
@@ -64,24 +67,31 @@ export class SickMembers {
    */
   noteFailure(endpoint: string, waitStartMs: number = this.#stack.nowMs()): void {
     const nodes = this.#nodes;
-    const nodeId = nodes.nodeIdAt(endpoint);
-    if (nodeId === null) return;
+    const hello = nodes.link(endpoint).nodeHello;
+    if (hello === null) return;
     const patienceMs = nodes.paced(RECONNECT_AFTER_MS);
     const lastMs = this.#stack.nowMs();
     // A long poll may fail before its wait would have begun to count.
     const startMs = Math.min(waitStartMs, lastMs);
-    const earlier = this.#failures.get(nodeId);
+    const earlier = this.#failuresAt(endpoint);
     const isSeries = earlier !== undefined && startMs - earlier.lastMs < patienceMs;
     const sinceMs = isSeries ? Math.min(startMs, earlier.sinceMs) : startMs;
-    this.#failures.set(nodeId, { sinceMs, lastMs });
+    const { from: nodeId, bootId } = hello;
+    this.#failures.set(nodeId, { nodeId, bootId, sinceMs, lastMs });
     // Every other member depends on the leader, so none would do better.
     const isLeader = nodes.leaderEndpoint === endpoint && !nodes.isForwarding;
     if (!isLeader && lastMs - sinceMs >= patienceMs) this.reconnect(endpoint);
   }
 
-  /** Records that the member has served a linearizable read, which proves that it is up to date. */
+  /**
+   * Records that the member has served a linearizable read, which proves that it is up to date. That
+   * does not end a series of failures, because it may still be unable to forward writes.
+   */
   noteHealthy(endpoint: string): void {
-    if (this.#failures.size > 0) this.#failures.delete(this.#nodes.nodeIdAt(endpoint));
+    const failures = this.#failuresAt(endpoint);
+    if (failures === undefined) return;
+    const quietMs = this.#stack.nowMs() - failures.lastMs;
+    if (quietMs >= this.#nodes.paced(RECONNECT_AFTER_MS)) this.#failures.delete(failures.nodeId);
   }
 
   /**
@@ -95,7 +105,14 @@ export class SickMembers {
     if (!nodes.link(endpoint).isConnected) return;
     this.#reconnectedAtMs = nowMs;
     for (const other of nodes.endpoints) nodes.link(other).startConnecting();
-    if (nodes.isMemberAddress(endpoint) || nodes.isConnectedToOtherNode(endpoint)) return;
+    // If any majority is healthy, every majority includes one of its members.
+    if (nodes.isMemberAddress(endpoint) || nodes.isConnectedToMajority()) return;
     nodes.link(endpoint).reconnect();
+  }
+
+  #failuresAt(endpoint: string): Failures | undefined {
+    const hello = this.#failures.size === 0 ? null : this.#nodes.link(endpoint).nodeHello;
+    const failures = hello === null ? undefined : this.#failures.get(hello.from);
+    return failures?.bootId === hello?.bootId ? failures : undefined;
   }
 }

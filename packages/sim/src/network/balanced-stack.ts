@@ -1,6 +1,6 @@
 import type { NetworkStack } from "@quorate/wire/net";
 
-/** The only host that a client behind a load balancer can reach. */
+/** A client behind a load balancer can reach only the hosts whose names begin with this. */
 export const BALANCER_HOST = "balancer";
 
 /**
@@ -13,7 +13,7 @@ const NOWHERE = "nowhere";
 export function behindBalancer(stack: NetworkStack, pick: () => string): NetworkStack {
   return {
     connect: ({ host, port }, tls, secure) =>
-      stack.connect({ host: host === BALANCER_HOST ? pick() : NOWHERE, port }, tls, secure),
+      stack.connect({ host: host.startsWith(BALANCER_HOST) ? pick() : NOWHERE, port }, tls, secure),
     createServer: (options, events) => stack.createServer(options, events),
     nowMs: () => stack.nowMs(),
     after: (delayMs, fn) => stack.after(delayMs, fn),
