@@ -37,7 +37,7 @@ export class SlowLinkTimeouts {
    * congested, and tracks any leadership transfer. `view` may be a few ticks old.
    */
   beforeTick(view: RaftView): void {
-    for (const peer of this.#findSilentPeers(view)) {
+    for (const peer of this.#findAwaitedPeers(view)) {
       if (this.#transport.isCongested?.(peer) === true) this.#core.peerDelayed(peer);
     }
     const target = view.transferTarget === null ? null : this.#core.view().transferTarget;
@@ -73,15 +73,14 @@ export class SlowLinkTimeouts {
   }
 
   /**
-   * The peers that have been silent for half an election timeout. A leader checks all its peers,
-   * and a follower checks only its leader.
+   * A leader checks the peers that have been silent for half an election timeout. A follower always
+   * checks its leader, whose heartbeats may overtake the entry that it is waiting for.
    */
-  #findSilentPeers(view: RaftView): NodeId[] {
+  #findAwaitedPeers(view: RaftView): NodeId[] {
     const isOverdue = (silentTicks: number): boolean => 2 * silentTicks >= this.#electionTicks;
     if (view.role === "leader") {
       return view.peers.filter(({ silentTicks }) => isOverdue(silentTicks)).map(({ id }) => id);
     }
-    const silentTicks = view.electionTimeoutTicks - view.electionTicksLeft;
-    return view.leaderId !== null && isOverdue(silentTicks) ? [view.leaderId] : [];
+    return view.leaderId === null ? [] : [view.leaderId];
   }
 }
