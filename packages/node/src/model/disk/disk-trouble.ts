@@ -10,7 +10,7 @@ export class DiskTrouble {
   /** No sync completes before this time. */
   stalledUntilUs = 0;
   /** Every sync of the log takes at least this long. */
-  syncMinUs = 0;
+  syncMinUs?: number;
   /** The next sync to complete reports an error. */
   failsNextSync = false;
   /** The next background sync of the database, which no write waits for, reports an error. */
