@@ -82,7 +82,9 @@ test("revocation: a certificate is rejected if its CA's only CRL has a bad signa
   const unsigned = await revocationList({ cert: root.cert, key: middle.key }, [leaf]);
   assert.equal(accepts([leaf], [root], [unsigned, await revocationList(root, [])]), true);
   assert.equal(accepts([leaf], [root], [unsigned]), false);
-  const refusal = await trialHandshake({ ...leaf, ca: [root.cert], crl: [unsigned] });
+  // Of two faults, the one that Node.js reports depends on its version, so this list revokes nothing.
+  const empty = await revocationList({ cert: root.cert, key: middle.key }, []);
+  const refusal = await trialHandshake({ ...leaf, ca: [root.cert], crl: [empty] });
   assert.equal(refusal, "CRL_SIGNATURE_FAILURE");
 });
 
