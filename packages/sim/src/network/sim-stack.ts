@@ -61,7 +61,8 @@ export class SimStack implements NetworkStack {
   onViolation(error: Error): void {
     const isFromRogueHost =
       error instanceof ConnectionError && parseAddress(error.address)?.host === ROGUE_HOST;
-    if (isFromRogueHost) return;
+    // A blank node that has taken a member's address replies to a hello that was meant for that member.
+    if (isFromRogueHost || error.message.includes("listens at this address")) return;
     throw new InvariantViolation("Wire Sanity", `at ${this.#host}: ${error.message}`);
   }
 
