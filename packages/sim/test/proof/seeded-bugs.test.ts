@@ -371,6 +371,8 @@ test("seeded bug: the simulator catches a node that votes as if its damaged log 
     { createCore },
     ({ faults, configuration }) =>
       faults.has("damage") && faults.has("powerCut") && configuration.voters.length === 3,
+    // Over streams, its peers would refuse it as a reverted disk before it could vote.
+    "messages",
   );
   assertInvariantIn(failure, [
     // The log also names the members: a server that forgot it counts the wrong quorum.
