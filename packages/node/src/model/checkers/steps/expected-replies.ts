@@ -99,10 +99,16 @@ export class ExpectedReplies {
    * disk, so the node must not acknowledge them.
    */
   logTruncated(index: LogIndex): void {
-    this.#expected = this.#expected.filter((reply) => {
+    const dropped = this.#expected.filter((reply) => {
       const isTruncated = reply.type === "AppendEntriesReply" && reply.matchIndex >= index;
-      return !isTruncated || !this.#repliesAwaitingBatch.has(reply);
+      return isTruncated && this.#repliesAwaitingBatch.has(reply);
     });
+    this.#expected = this.#expected.filter((reply) => !dropped.includes(reply));
+    // A dropped reply has already taken the place of those of earlier terms.
+    for (const reply of this.#expected) {
+      const isReplaced = dropped.some(({ to, term }) => to === reply.to && term > reply.term);
+      if (isReplaced) this.#superseded.add(reply);
+    }
     this.#lastBatchedIndex = Math.min(this.#lastBatchedIndex, index - 1);
   }
 
