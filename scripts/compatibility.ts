@@ -15,12 +15,13 @@ import { createClusterKey, serializeClusterKey } from "../packages/wire/src/pki/
 import * as programs from "./compatibility/programs.ts";
 import type { Command } from "./compatibility/project.ts";
 import { installTools, node, Project, tool } from "./compatibility/project.ts";
+import { SKIPPED } from "./terminal/read-options.ts";
 
 try {
   installTools();
 } catch (error) {
   process.stdout.write(`skipped: npm cannot install the outside programs\n${String(error)}\n`);
-  process.exit(0);
+  process.exit(SKIPPED);
 }
 
 const project = new Project();

@@ -19,7 +19,7 @@ const HELP = `Usage: node --conditions=@quorate/source scripts/exhaustion.ts [op
   --base-port <n>            first of 23 ports; default: 7800
   --help                     show this help
 
-Three secure nodes run under a limit of 512 MiB each. It is skipped unless it may create child cgroups.
+Three secure nodes run under a limit of 512 MiB each. It is skipped unless it may create cgroups.
 `;
 
 /**

@@ -11,6 +11,7 @@ import {
   parseOptions,
   printHelp,
   runMain,
+  SKIPPED,
   UsageError,
   wholeNumber,
 } from "./terminal/read-options.ts";
@@ -28,8 +29,8 @@ ${PROOFS.map(describe).join("\n")}
   npm run prove -- chaos fuzz
   npm run prove -- --part
 
-Durations are for two cores. A failed proof does not stop the others. Exits 0 if all passed, 1 if
-any failed, 2 for invalid arguments, and 130 after Ctrl-C.
+Durations are for two cores. A failed proof does not stop the others. Exits 1 if any failed,
+77 if all were skipped, 2 for invalid arguments, 130 after Ctrl-C, and otherwise 0.
 `;
 
 function describe({ name, description, whole, part }: Proof): string {
@@ -102,16 +103,17 @@ async function main(): Promise<number> {
     });
   }
   const lines: string[] = [];
-  let failed = 0;
+  const counts = { ok: 0, skip: 0, FAIL: 0 };
   const prove = async ({ name, whole, part }: Proof, placement: Placement): Promise<void> => {
     if (isInterrupted) return;
     const { command, minutes } = seed === null ? whole : (part?.(seed) ?? whole);
     process.stdout.write(`\n${name}: about ${minutes} min\n`);
     const began = performance.now();
     const code = await runScript(command, placement);
-    if (code !== 0) failed += 1;
+    const outcome = code === 0 ? "ok" : code === SKIPPED ? "skip" : "FAIL";
+    counts[outcome] += 1;
     const took = ((performance.now() - began) / 60_000).toFixed(1);
-    lines.push(`${code === 0 ? "ok  " : "FAIL"} ${name.padEnd(9)} ${took.padStart(5)} min`);
+    lines.push(`${outcome.padEnd(4)} ${name.padEnd(9)} ${took.padStart(5)} min`);
   };
   // The simulator uses every core, and its results do not depend on its speed.
   const simulated = proofs.filter(({ whole }) => whole.command[0] === "simulate.ts");
@@ -128,10 +130,9 @@ async function main(): Promise<number> {
   process.stdout.write(`\n${lines.join("\n")}\n`);
   if (isInterrupted) return INTERRUPTED;
   const repeatHint = seed === null ? "" : `   to repeat: npm run prove -- --seed ${seed}`;
-  process.stdout.write(
-    `prove: ${proofs.length - failed} of ${proofs.length} passed${repeatHint}\n`,
-  );
-  return failed === 0 ? 0 : 1;
+  process.stdout.write(`prove: ${counts.ok} of ${proofs.length} passed${repeatHint}\n`);
+  if (counts.FAIL > 0) return 1;
+  return counts.ok > 0 ? 0 : SKIPPED;
 }
 
 await runMain("npm run prove", main);

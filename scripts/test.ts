@@ -9,7 +9,7 @@ import { commitSeed } from "./commit-seed.ts";
 import { FailureRecord } from "./failure-record.ts";
 import { filesChangedSince } from "./test/changes.ts";
 import { longestFirst, readDurations, saveDurations } from "./test/durations.ts";
-import { readOptions } from "./terminal/read-options.ts";
+import { readOptions, SKIPPED } from "./terminal/read-options.ts";
 import { DependencyGraph } from "./test/dependency-graph.ts";
 import { describeLeftOut, isThorough, selectTiers, type TestSelection } from "./test/selection.ts";
 import { findTests, isSystemTest, needsOwnProcess, tierOf } from "./test/test-files.ts";
@@ -185,7 +185,8 @@ async function main(): Promise<number> {
   delete process.env["NODE_COMPILE_CACHE"];
   await run.run(serialFiles, 1, () => true);
   if (name === null && !values.long) saveDurations(DURATIONS, run.durations);
-  return await run.close();
+  const code = await run.close();
+  return code === 0 && values.long && !run.hasPassedAny ? SKIPPED : code;
 }
 
 /** The tests run in child processes, which inherit these variables. */

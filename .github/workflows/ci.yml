@@ -22,11 +22,11 @@ jobs:
       matrix:
         include:
           # The steps of .ci/run, side by side.
-          - { os: ubuntu-latest, command: npm run verify }
-          - { os: ubuntu-latest, command: npm test -- --all }
-          - { os: ubuntu-latest, command: npm run prove -- --part }
+          - { os: ubuntu-24.04, command: npm run verify }
+          - { os: ubuntu-24.04, command: npm test -- --all }
+          - { os: ubuntu-24.04, command: npm run prove -- --part }
           # What a newcomer runs.
-          - { os: ubuntu-latest, command: npm test }
+          - { os: ubuntu-24.04, command: npm test }
           - { os: ubuntu-24.04-arm, command: npm test }
           - { os: macos-latest, command: npm test }
     steps:

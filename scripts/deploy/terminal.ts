@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { text } from "node:stream/consumers";
+import { SKIPPED } from "../terminal/read-options.ts";
 
 export const ROOT: string = resolve(import.meta.dirname, "../..");
 
@@ -64,6 +65,13 @@ export class Terminal {
   }
 }
 
+const reported = new Set<string>();
+process.on("exit", (code) => {
+  if (code === 0 && reported.has("skipped") && !reported.has("ok")) process.exitCode = SKIPPED;
+});
+
+/** Prints the outcome of a check. A proof that skips all its checks exits with {@link SKIPPED}. */
 export function report(outcome: "ok" | "skipped", what: string): void {
+  reported.add(outcome);
   process.stdout.write(`  ${outcome.padEnd(8)}${what}\n`);
 }

@@ -1,21 +1,24 @@
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { report } from "../deploy/terminal.ts";
 import { INTERRUPTED } from "../terminal/read-options.ts";
 
 const LIMIT_BYTES = 512 * 1024 * 1024;
 
-/** A memory limit, as a child of this process's own cgroup (v1 or v2). */
+/** A memory limit, in a new cgroup (v1 or v2). */
 export class MemoryCgroup {
   readonly #path: string;
 
   /** @throws the system's error if this process may not set one. */
   constructor(name: string, limitBytes: number) {
-    const { parent, limitFile } = ownCgroup();
+    const { parent, limitFile } = placeForLimits(readFileSync("/proc/self/cgroup", "utf8"));
     this.#path = join(parent, name);
     mkdirSync(this.#path);
     try {
       writeFileSync(join(this.#path, limitFile), String(limitBytes), { flag: "r+" });
+      // With swap, a node that exceeds its limit would survive.
+      const swapLimit = join(this.#path, "memory.swap.max");
+      if (existsSync(swapLimit)) writeFileSync(swapLimit, "0");
     } catch (error) {
       this.remove();
       throw error;
@@ -45,7 +48,7 @@ export function limitThreeNodes(resources: AsyncDisposableStack): MemoryCgroup[]
       limits.push(resources.adopt(limit, () => limit.remove()));
     }
   } catch (error) {
-    report("skipped", `cannot set a memory limit in a child cgroup: ${String(error)}`);
+    report("skipped", `cannot set a memory limit in a new cgroup: ${String(error)}`);
     return null;
   }
   const stop = (): void => void resources.disposeAsync().finally(() => process.exit(INTERRUPTED));
@@ -53,12 +56,18 @@ export function limitThreeNodes(resources: AsyncDisposableStack): MemoryCgroup[]
   return limits;
 }
 
-function ownCgroup(): { readonly parent: string; readonly limitFile: string } {
-  const own = readFileSync("/proc/self/cgroup", "utf8");
+/**
+ * Where a process can create a cgroup with a memory limit, given its /proc/self/cgroup. In v2, only
+ * the root can both hold processes and limit its children, so the new cgroup is a sibling.
+ */
+export function placeForLimits(own: string): {
+  readonly parent: string;
+  readonly limitFile: string;
+} {
   const v1 = /^\d+:memory:(?<path>.*)$/mu.exec(own)?.groups?.["path"];
   if (v1 !== undefined) {
     return { parent: join("/sys/fs/cgroup/memory", v1), limitFile: "memory.limit_in_bytes" };
   }
   const v2 = /^0::(?<path>.*)$/mu.exec(own)?.groups?.["path"] ?? "/";
-  return { parent: join("/sys/fs/cgroup", v2), limitFile: "memory.max" };
+  return { parent: join("/sys/fs/cgroup", dirname(v2)), limitFile: "memory.max" };
 }

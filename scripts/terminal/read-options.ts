@@ -3,6 +3,8 @@ import { parseArgs } from "node:util";
 
 /** The exit code after Ctrl-C. */
 export const INTERRUPTED = 130;
+/** The exit code of a proof that could check nothing on this machine. */
+export const SKIPPED = 77;
 
 /** The command line is invalid. */
 export class UsageError extends Error {}

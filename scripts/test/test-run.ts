@@ -146,6 +146,10 @@ export class TestRun {
     return failed === 0 && this.#count("tests") > 0 ? 0 : 1;
   }
 
+  get hasPassedAny(): boolean {
+    return this.#count("pass") > 0;
+  }
+
   #handleEvent(event: TestEvent): void {
     const count = parseTotal(event);
     if (count !== null) {
