@@ -102,6 +102,20 @@ test("a file system that cannot sync is no error, but a failed sync is", async (
   }
 });
 
+test("a read-only folder further up is no error, but a file system that has turned read-only is", (t) => {
+  const root = temporaryFolder(t);
+  const path = join(root, "writable", "file");
+  fs.mkdirSync(dirname(path));
+  fs.writeFileSync(path, "new");
+  let readOnly = root;
+  onSync(t, ({ ino }) => {
+    if (ino !== fs.statSync(readOnly).ino) return;
+    throw Object.assign(new Error("read-only"), { code: "EROFS" });
+  });
+  persistFile(path);
+  for (readOnly of [path, dirname(path)]) assert.throws(() => persistFile(path), { code: "EROFS" });
+});
+
 test(
   "persistFile accepts a name that is not UTF-8, a deleted file and a device",
   { skip: process.platform !== "linux" },

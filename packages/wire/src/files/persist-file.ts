@@ -27,8 +27,9 @@ export function persistFile(path: Path, temporary: Path | null = null): void {
   try {
     syncFoldersAbove(path);
   } catch (error) {
-    throwUnlessCannotSync(error);
-    // A folder further up cannot be searched, but a relative path still reaches the file's own.
+    // The root of macOS is read-only. For the file or its own folder, EROFS means a failed disk.
+    if ((error as NodeJS.ErrnoException).code !== "EROFS") throwUnlessCannotSync(error);
+    // If a folder further up cannot be searched, a relative path still reaches the file's own.
     syncIfPossible(Buffer.from(dirname(Buffer.from(path).toString("latin1")), "latin1"));
   }
 }
