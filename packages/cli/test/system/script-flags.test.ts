@@ -51,6 +51,18 @@ test("lock --wait", async (context) => {
     assert.equal((await lock("soon")).code, 2);
   });
 
+  await context.test("reads a bare number as seconds, and quotes a bad one as typed", async () => {
+    for (const wait of ["5", "0.5"]) {
+      assert.equal((await lock(wait)).code, 0);
+      rmSync(ran);
+    }
+    for (const wait of ["1.2.3", ".5", "5."]) {
+      const { code, stderr } = await lock(wait);
+      assert.equal(code, 2);
+      assert.ok(stderr.includes(`"${wait}" is not a duration`), stderr);
+    }
+  });
+
   await context.test("gives up on a held lock, and leaves no key and no lease", async (inner) => {
     await using _ = await hold();
     const expire = manualLimit(inner);
