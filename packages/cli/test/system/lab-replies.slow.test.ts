@@ -56,7 +56,11 @@ test("lab: figure-7 shows a repeated AppendEntries, and says where Quorate diffe
   assert.match(receipts.map(({ exchange }) => exchange?.rows).join(), /already has entries 10 to/u);
   assert.match(
     steps.map(({ sentence }) => sentence).join(),
-    /advances nextIndex.*stores commitIndex/u,
+    /nextIndex jumps back.*three ways.*skips a whole term.*advances nextIndex.*stores commitIndex/u,
+  );
+  assert.match(
+    steps.map(({ exchange }) => exchange?.rows).join(),
+    /Skip n7's conflicting entries of term 2: lower nextIndex\[n7\] to 4/u,
   );
 });
 

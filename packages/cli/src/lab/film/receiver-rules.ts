@@ -158,9 +158,11 @@ function leaderRule({ fact, before, detailBefore }: Receipt, detail: NodeDetail)
     return { text: `Success: set matchIndex[${peer}] to ${now.matchIndex}.`, rank: RANK.reply };
   }
   if (message.success || now.nextIndex >= old.nextIndex) return null;
-  return accepted(
-    `The logs differ: lower nextIndex[${peer}] to ${now.nextIndex}, and retry (§5.3).`,
-  );
+  const hint =
+    message.conflictTerm === null
+      ? `${peer}'s log ends at ${message.conflictIndex - 1}`
+      : `Skip ${peer}'s conflicting entries of term ${message.conflictTerm}`;
+  return accepted(`${hint}: lower nextIndex[${peer}] to ${now.nextIndex}, and retry (§5.3).`);
 }
 
 function termAt(detail: NodeDetail | undefined, index: number): number | undefined {

@@ -62,12 +62,15 @@ export const figure7: Story = {
       "n1 asks for votes. n4 and n5 refuse, because their logs are more up to date: a later last term, or the same one and more entries. But 4 votes of 7 are enough.",
       {
         captionAfterElection:
-          "Each AppendEntries names the entry before the new ones. A follower that lacks it rejects the message, and n1 steps back (nextIndex) until the logs match. From there, n1's entries overwrite the follower's.",
+          "Each AppendEntries names the entry before the new ones. A follower that lacks it rejects the message, and says where its log ends or its conflicting term begins. So n1's nextIndex jumps back until the logs match.",
       },
     );
     // Drop every reply in which n2 says that its log matches.
     await lab.gate("n2", { message: "AppendEntriesReply", index: 1 });
     await winElection(lab, "n1");
+    lab.say(
+      "n1's nextIndex, the next entry to send to a follower, starts at 11. A rejection says where the follower's log ends, or where its conflicting term begins, so nextIndex jumps back: to 5 for n3, whose log ends at 4. For n7 it skips a whole term at a time: to 7, where term 3 begins, and then to 4.",
+    );
     lab.say(
       "For each follower, n1 finds the last entry on which their logs agree. Whatever the follower has after that was never committed: a committed entry is on a majority, so n1 could not have won without it. The followers delete those entries:",
     );
@@ -93,7 +96,10 @@ export const figure7: Story = {
     );
     checkSameState(lab);
     await lab.tell(
-      "Quorate differs from Figure 2 in two ways. Once a follower's log matches, the leader advances nextIndex when it sends entries, and not on the reply, so that several messages can be on their way. And a node also stores commitIndex, so that after a restart it applies its log without waiting for a leader.",
+      "Quorate differs from Figure 2 in three ways. First, Figure 2 decrements nextIndex after a rejection, which costs a round trip for each entry. Quorate skips a whole term at once, as §5.3 suggests.",
+    );
+    await lab.tell(
+      "Second, once a follower's log matches, the leader advances nextIndex when it sends entries, and not on the reply, so that several messages can be on their way. Third, a node also stores commitIndex, so that after a restart it applies its log without waiting for a leader.",
     );
   },
 };
