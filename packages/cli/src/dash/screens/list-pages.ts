@@ -1,6 +1,6 @@
 import { filterFeed, indexInFeed } from "../../dash-state/event-feed.ts";
 import { formatTime } from "../../input/parse-time.ts";
-import { printable } from "../text/format.ts";
+import { printable, truncateStart } from "../text/format.ts";
 import {
   LISTED_ROWS_MAX,
   rowOfChange,
@@ -57,7 +57,9 @@ export function keysPage(model: ScreenModel, size: ScreenSize, paint: Paint): re
     const lines = keys
       .slice(firstVisibleRow, firstVisibleRow + rows)
       .map(({ key, modRevision, version, value }) => [key, modRevision, version, value ?? "…"]);
-    const table = tableLines([["KEY", "REVISION", "VERSION", "VALUE"], ...lines], columns, paint);
+    const table = tableLines([["KEY", "REVISION", "VERSION", "VALUE"], ...lines], columns, paint, {
+      keyColumn: 0,
+    });
     return [
       ...table.map((line, at) =>
         firstVisibleRow + at - 1 === selectedRow ? line.replace(" ", "▸") : line,
@@ -72,7 +74,8 @@ export function keysPage(model: ScreenModel, size: ScreenSize, paint: Paint): re
 /** The changes of one key, as `quorate history` lists them. */
 export function historyPage(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
   const { ui, lookups } = model;
-  const title = `History of ${printable(shownText(ui.selectedKey ?? new Uint8Array()))}`;
+  const key = printable(shownText(ui.selectedKey ?? new Uint8Array()));
+  const title = `History of ${truncateStart(key, size.columns - 17)}`;
   const emptyReason = contentsUnavailableReason(model);
   return panel({ title, caption: "↑↓ scroll, Esc keys" }, size, paint, ({ columns, rows }) => {
     if (emptyReason !== null) return [noteLine(emptyReason, columns)];

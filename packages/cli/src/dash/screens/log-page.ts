@@ -113,6 +113,7 @@ function entryLines(model: ScreenModel, { columns, rows }: ScreenSize, paint: Pa
     [["INDEX", "TERM", "COMMITTED", "NODES", "CONTENTS"], ...lines],
     columns,
     paint,
+    { keyColumn: 4 },
   );
   return table.map((line, row) => {
     const entry = entries[row - 1];

@@ -65,7 +65,7 @@ export function speedPage(
   return [
     ...graphGrid(graphsFor(view, rows - tableHeight), { columns, rows: rows - tableHeight }, paint),
     ...panel(panelHeading, { columns, rows: tableHeight }, paint, (inner) =>
-      tableLines([columnHeadings, ...cellsByRow], inner.columns, paint, gap),
+      tableLines([columnHeadings, ...cellsByRow], inner.columns, paint, { gap }),
     ),
   ];
 }

@@ -97,6 +97,33 @@ export function truncate(text: string, columns: number): string {
   return columns <= 0 ? "" : `${prefixThatFits(text, columns - 1)}…`;
 }
 
+/**
+ * Shortens each text to `columns`, and keeps the places where it first differs from each other
+ * text. Keys in a list often share a long prefix, so cutting their ends would make them look alike.
+ */
+export function truncateDistinctly(texts: readonly string[], columns: number): string[] {
+  const all = texts.map(graphemesOf);
+  return all.map((characters) => {
+    const text = characters.join("");
+    if (widthOf(text) <= columns) return text;
+    const differences = all.map((other) => characters.findIndex((one, at) => one !== other[at]));
+    const starts = [...new Set([0, ...differences])].filter((at) => at >= 0).sort((a, b) => a - b);
+    const parts = starts.map((start, at) => characters.slice(start, starts[at + 1]).join(""));
+    const widths = parts.map(widthOf);
+    // The longest parts give way first, and each keeps at least its first character.
+    let limit = columns;
+    while (limit > 2 && widths.reduce((sum, one) => sum + Math.min(one, limit), 0) > columns) {
+      limit -= 1;
+    }
+    const fitted = parts.map((part, at) => {
+      if (at === parts.length - 1) return part;
+      const head = prefixThatFits(part, Math.floor(limit / 2));
+      return head + truncateStart(part.slice(head.length), limit - widthOf(head));
+    });
+    return truncate(fitted.join(""), columns);
+  });
+}
+
 /** Pads or truncates `text` to exactly `columns`. */
 export function padOrTruncate(
   text: string,

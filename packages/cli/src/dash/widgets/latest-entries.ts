@@ -1,6 +1,7 @@
 import type { DescribedEntry } from "@quorate/wire";
 import { isBookkeeping } from "../../dash-state/recent-entries.ts";
 import type { LogScale } from "../../dash-state/select.ts";
+import { printable, truncateDistinctly } from "../text/format.ts";
 import type { Paint } from "../text/paint.ts";
 import { noteLine } from "./layout.ts";
 
@@ -24,10 +25,15 @@ export function latestEntries(
     .slice(-rows)
     .toSorted((a, b) => a.firstIndex - b.firstIndex);
   const width = Math.max(...shown.map((run) => positionOf(run).length));
-  return shown.map((run) => {
-    const { firstIndex, last } = run;
-    const text = `${positionOf(run).padEnd(width)}  ${firstIndex === last.index ? last.text : "bookkeeping"}`;
-    return paint.tone(isBookkeeping(last) ? "dim" : "bold", noteLine(text, columns));
+  const texts = truncateDistinctly(
+    shown.map((run) =>
+      run.firstIndex === run.last.index ? printable(run.last.text) : "bookkeeping",
+    ),
+    columns - width - 3,
+  );
+  return shown.map((run, row) => {
+    const text = `${positionOf(run).padEnd(width)}  ${texts[row]}`;
+    return paint.tone(isBookkeeping(run.last) ? "dim" : "bold", noteLine(text, columns));
   });
 }
 

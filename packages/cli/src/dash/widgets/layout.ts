@@ -4,6 +4,7 @@ import {
   paintedWidthOf,
   printable,
   truncate,
+  truncateDistinctly,
   widthOf,
 } from "../text/format.ts";
 import type { Paint } from "../text/paint.ts";
@@ -25,13 +26,14 @@ export function blankLines(count: number): readonly string[] {
 
 /**
  * Lays out a table whose first row holds the headings. `columns` is the available width in terminal
- * cells. The table's last column takes whatever width remains.
+ * cells. The table's last column takes whatever width remains. The cells of `keyColumn` keep the parts
+ * that tell them apart.
  */
 export function tableLines(
   rows: readonly (readonly (string | number | null)[])[],
   columns: number,
   paint: Paint,
-  gap = 2,
+  { gap = 2, keyColumn }: { readonly gap?: number; readonly keyColumn?: number } = {},
 ): string[] {
   const texts = rows.map((cells) => cells.map((cell) => printable(String(cell ?? "-"))));
   const contentWidths = (texts[0] ?? []).map((_, at) =>
@@ -42,6 +44,15 @@ export function tableLines(
   const widths = contentWidths.map((width) =>
     Math.min(width, Math.max(Math.floor(columns / 3), width + spareWidth)),
   );
+  if (keyColumn !== undefined) {
+    const indent = widths.slice(0, keyColumn).reduce((sum, width) => sum + width + gap, 2);
+    const width = keyColumn === widths.length - 1 ? columns - indent : (widths[keyColumn] ?? 0);
+    const keys = truncateDistinctly(
+      texts.map((cells) => cells[keyColumn] ?? ""),
+      width,
+    );
+    for (const [row, cells] of texts.entries()) cells[keyColumn] = keys[row] ?? "";
+  }
   return texts.map((cells, row) => {
     const fitted = cells.map((cell, at) =>
       at === cells.length - 1 ? cell : padOrTruncate(cell, widths[at] ?? 0),
