@@ -1,3 +1,4 @@
+import { writeFileSync } from "node:fs";
 import { setFlagsFromString } from "node:v8";
 import { SOFTWARE_VERSION } from "@quorate/wire";
 import { manualLine } from "@quorate/wire/files";
@@ -85,7 +86,20 @@ async function resolveNodeName(config: NodeConfig): Promise<NodeConfig | null> {
   }
 }
 
+/**
+ * Lets `top` and `pgrep` find the daemon by name. Setting `process.title` would also overwrite the
+ * command line, by which `quorate` recognizes a node's process.
+ */
+function nameProcess(): void {
+  try {
+    writeFileSync("/proc/self/comm", "quorated");
+  } catch {
+    // Only Linux has this file, and a sandbox may forbid writing it.
+  }
+}
+
 async function run(parsedConfig: NodeConfig): Promise<void> {
+  nameProcess();
   const config = await resolveNodeName(parsedConfig);
   if (config === null) return;
   // Let the heap grow further between collections. Values are stored off-heap, so the heap is

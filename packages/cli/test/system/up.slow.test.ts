@@ -43,6 +43,7 @@ test("the 'up', 'kill' and 'start' commands handle conflicts and failures on a t
       if (process.platform !== "linux") return;
       for (const { pid } of processes) {
         const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
+        assert.match(stat, /^\d+ \(quorated\)/u);
         const [, , group, session] = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
         assert.deepEqual([group, session], [String(pid), String(pid)]);
       }

@@ -44,6 +44,7 @@ test("embedding: an unhandled node failure terminates the host process", async (
 
 test("embedding: nodes do not change the host's process settings, and leave no timers after stopping", async () => {
   const printed = await runHost(`
+    import { readFileSync } from "node:fs";
     import { syncBuiltinESMExports } from "node:module";
     import { setImmediate as turn } from "node:timers/promises";
     import v8 from "node:v8";
@@ -51,7 +52,8 @@ test("embedding: nodes do not change the host's process settings, and leave no t
     v8.setFlagsFromString = (flag) => flags.push(flag);
     syncBuiltinESMExports();
     const handlers = () => process.eventNames().map((name) => [String(name), process.listenerCount(name)]);
-    const host = () => JSON.stringify([process.title, process.umask(), handlers()]);
+    const name = () => (process.platform === "linux" ? readFileSync("/proc/self/comm", "utf8") : "");
+    const host = () => JSON.stringify([process.title, name(), process.umask(), handlers()]);
     const before = host();
 
     const single = await startCluster({ size: 1 });

@@ -106,8 +106,7 @@ export function findPortOwner(port: number): PortOwner | null {
   );
   if (pid === undefined) return null;
   const program = readLines(`/proc/${pid}/comm`)[0] ?? "";
-  // For a Node.js process, `comm` is only the name of its main thread, whichever script it runs. So
-  // look for the Quorate daemon in the command line.
+  // Up to 0.7, a daemon's `comm` is the name of Node's main thread. So look at the command line.
   const isDaemon = /\/quorated(?:\.js)?\0/u.test(readLines(`/proc/${pid}/cmdline`)[0] ?? "");
   if (isDaemon) return { pid: Number(pid), program: "quorated" };
   return { pid: Number(pid), program: program === "" ? "a program" : program };
