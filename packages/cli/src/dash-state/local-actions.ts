@@ -8,6 +8,7 @@ export type LocalProcessState = "running" | "paused" | "stopped";
 /** A node whose process this machine started and may signal. */
 export interface LocalNode {
   readonly id: NodeId;
+  readonly clusterId?: string;
   /** `host:port` of its listener, kept while it is stopped. */
   readonly address: string;
   readonly state: LocalProcessState;

@@ -83,11 +83,12 @@ function isFormerMember(link: NodeLink, allLinks: readonly NodeLink[]): boolean 
 const NO_REPLY_YET: NodeAnswer = { kind: "unreachable", detail: "no reply yet" };
 
 function toKnownProcess(
-  { state, pid, run, dataLost }: LocalNode,
+  { clusterId, state, pid, run, dataLost }: LocalNode,
   hasMessageSincePoll: boolean,
 ): KnownProcess {
   const polledState = state === "stopped" ? "down" : state;
   return {
+    clusterId,
     state: hasMessageSincePoll ? "running" : polledState,
     pid,
     latestRun: run ?? null,

@@ -11,7 +11,7 @@ import type { ExitReason } from "../shell/exit-codes.ts";
 import { explainDenial } from "../connection/denial.ts";
 import { observeCluster } from "../cluster/observation/observe.ts";
 import type { Target } from "../cluster/target.ts";
-import { newUserSuggestions } from "./unreachable.ts";
+import { newUserSuggestions, otherNodesError } from "./unreachable.ts";
 
 interface FailedRequest {
   readonly error: RequestError;
@@ -218,6 +218,8 @@ export async function explainFailure(failedRequest: FailedRequest): Promise<Comm
   const report = await observeCluster(target, DIAGNOSIS_TIMEOUT_MS);
   const missingNodesLine = describeMissing(report.nodes);
   const isUnreachable = reason === "unreachable";
+  const otherNodes = isUnreachable ? otherNodesError(target, report) : null;
+  if (otherNodes !== null) return otherNodes;
   const showsAttempts = target.cluster === null || wasHandshakeRefused(error);
   const attemptLines = error.code === "unreachable" && showsAttempts ? describeAttempts(error) : [];
   const whyLines = [

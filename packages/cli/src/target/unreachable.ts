@@ -1,5 +1,5 @@
 import type { ClusterReport, NodeReport } from "../cluster/health/report-types.ts";
-import { repairCommands } from "../cluster/health/missing-nodes.ts";
+import { otherNodesFlag, repairCommands } from "../cluster/health/missing-nodes.ts";
 import type { Target } from "../cluster/target.ts";
 import { explainDenial } from "../connection/denial.ts";
 import { CommandError } from "../shell/errors.ts";
@@ -37,11 +37,24 @@ export function hasDeniedAccess({ answer }: NodeReport): boolean {
   return answer.kind === "unreachable" && answer.authError !== undefined;
 }
 
+/** The error to report if only nodes of another cluster reply on a local cluster's ports. */
+export function otherNodesError(target: Target, report: ClusterReport): CommandError | null {
+  const flag = otherNodesFlag(report);
+  if (flag === null) return null;
+  return new CommandError(
+    "unreachable",
+    `other nodes run on the ports of ${target.endpointsSource}`,
+    {
+      try: [`repeat this command with ${flag}`, "or stop those nodes, then run: quorate up"],
+    },
+  );
+}
+
 /** Builds the error to report when a command needed a reply from at least one member, and got none. */
 export function noReplyError(target: Target, report: ClusterReport): CommandError {
   const { nodes } = report;
-  const denied = denialError(target, report);
-  if (denied !== null) return denied;
+  const explained = denialError(target, report) ?? otherNodesError(target, report);
+  if (explained !== null) return explained;
   const nodesWithoutData = nodes.flatMap(({ waiting }) => (waiting === undefined ? [] : [waiting]));
   if (nodesWithoutData.length > 0) {
     const why = nodesWithoutData.map(({ name, text }) => `${name} ${text}`);

@@ -58,5 +58,13 @@ export function asFirstRelease(stateRoot: string, name: string): void {
 export function localNode(changes: Partial<LocalNodeReport>): LocalNodeReport {
   const process = { state: "running", pid: 77, latestRun: null, pidRecycled: false } as const;
   const data = { dataLost: false, folderProblem: null, dataDirectory: "/nowhere", logPath: "" };
-  return { id: "n1", address: "127.0.0.1:1", port: 1, ...process, ...data, ...changes };
+  return {
+    id: "n1",
+    clusterId: "demo",
+    address: "127.0.0.1:1",
+    port: 1,
+    ...process,
+    ...data,
+    ...changes,
+  };
 }

@@ -1,6 +1,6 @@
 /* Describes the nodes that do not reply, and the commands that bring them back. */
 import { hasInjectedFaults, type NodeHealth } from "./node-health.ts";
-import type { NodeReport } from "./report-types.ts";
+import type { ClusterReport, NodeReport } from "./report-types.ts";
 import { formatList } from "../../output/format-list.ts";
 
 /** How to describe nodes that do not reply, by health. */
@@ -69,6 +69,15 @@ export function repairCommands(nodes: readonly NodeReport[]): string[] {
       ? ["quorate recover"]
       : idsWithLostData.map((id) => `quorate member replace ${id}`)),
   ];
+}
+
+/**
+ * If no member of a local cluster replies, the `--endpoints` flag that reaches the other nodes on
+ * its ports, which were probably started by hand. Null if there are none.
+ */
+export function otherNodesFlag({ health, nodes }: ClusterReport): string | null {
+  const other = nodes.find(({ isPortTaken }) => isPortTaken === true);
+  return health === "unreachable" && other !== undefined ? `--endpoints ${other.address}` : null;
 }
 
 /**

@@ -59,6 +59,8 @@ export interface NodeObservation {
   readonly supersededProcessState?: "running" | "stopped";
   /** The path of the node's data directory. Present only for a local node whose last start failed. */
   readonly failedStartDataDirectory?: string;
+  /** Present if a local node is stopped, and a node of another cluster replies on its port. */
+  readonly isPortTaken?: true;
 }
 
 /**
@@ -197,7 +199,10 @@ function healthWithoutReply({
   dataLost,
   startProgress,
   answer,
+  isPortTaken,
 }: NodeObservation): NodeHealth {
+  // "down" would come with advice to start the node, which must fail.
+  if (isPortTaken === true) return "unreachable";
   if (localState === "paused") return "paused";
   if (localState === "down") return dataLost ? "lost data" : "down";
   if (startProgress !== undefined && startProgress !== null) return "starting";

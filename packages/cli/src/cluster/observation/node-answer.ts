@@ -11,6 +11,8 @@ import type { NodeAnswer, NodeObservation } from "../health/node-health.ts";
 
 /** What is known locally about a node's process. */
 export interface KnownProcess {
+  /** The id of its local cluster. */
+  readonly clusterId?: string | undefined;
   readonly state: LocalNodeState;
   /** Null while it is down. */
   readonly pid: number | null;
@@ -101,14 +103,16 @@ export function classifyFailure(error: unknown): Exclude<NodeAnswer, { kind: "an
  * which a starting node reports its progress.
  */
 export function observeNode(
-  { id, address, localProcess }: QueriedNode,
+  node: QueriedNode,
   received: NodeAnswer,
   progress: StartProgress | null,
 ): NodeObservation {
-  const emptyNode = observeEmptyNode(address, received);
-  if (emptyNode !== null) return emptyNode;
+  const { id, address, localProcess } = node;
+  const nonMember = observeOtherNode(node, received) ?? observeEmptyNode(address, received);
+  if (nonMember !== null) return nonMember;
+  const localState = localProcess?.state ?? null;
   // An earlier reply is out of date if the process has since been killed or paused.
-  const isStopped = localProcess?.state === "down" || localProcess?.state === "paused";
+  const isStopped = localState === "down" || localState === "paused";
   const answer =
     received.kind === "answered" && localProcess !== null
       ? checkReplyingProcess(id, localProcess, received.status)
@@ -122,11 +126,24 @@ export function observeNode(
     id,
     address,
     answer: isStopped ? { kind: "silent" } : answer,
-    localState: localProcess?.state ?? null,
+    localState,
     dataLost: localProcess?.dataLost === true,
     startProgress: isRefusing ? inferStartProgress(localProcess, progress) : progress,
     ...(localProcess?.state === "down" ? whyDown(localProcess) : {}),
   };
+}
+
+/** The observation of a stopped local node on whose port another cluster replies; otherwise null. */
+function observeOtherNode(
+  { id, address, localProcess }: QueriedNode,
+  received: NodeAnswer,
+): NodeObservation | null {
+  if (received.kind !== "answered" || localProcess?.pid !== null) return null;
+  const { clusterId } = received.status;
+  if (clusterId === (localProcess.clusterId ?? clusterId)) return null;
+  const detail = `a node of cluster ${clusterId} runs on its port: quorate status --endpoints ${address}`;
+  const answer = { kind: "unreachable", detail } as const;
+  return { id, address, answer, localState: "down", dataLost: false, isPortTaken: true };
 }
 
 function whyDown(

@@ -1,7 +1,7 @@
 import type { ClusterReport } from "../health/report-types.ts";
 import { cannotParticipate } from "../health/node-health.ts";
 import { votingGroups } from "../health/safe-losses.ts";
-import { isRecovering } from "../health/missing-nodes.ts";
+import { isRecovering, otherNodesFlag } from "../health/missing-nodes.ts";
 
 /**
  * Describes how many voters are up, followed by any other count that affects the quorum. For
@@ -74,6 +74,9 @@ export function describeHealth(report: ClusterReport): { sign: "✓" | "!" | "�
     case "waiting":
       return { sign: "!", text: describeWaiting(report) };
     case "unreachable":
+      if (otherNodesFlag(report) !== null) {
+        return { sign: "✗", text: "other nodes run on this cluster's ports." };
+      }
       return report.nodes.some(({ health }) => health === "starting")
         ? { sign: "!", text: "no node answers yet: the nodes are starting." }
         : { sign: "✗", text: "no node answers." };

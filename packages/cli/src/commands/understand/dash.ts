@@ -60,7 +60,7 @@ const ACTION_SOURCE = "quorate dash";
 
 /** Converts the status of a node that runs on this machine to the form that the dashboard uses. */
 export function asLocalNode(node: LocalNodeReport): LocalNode {
-  const { id, address, pid, latestRun, dataLost } = node;
+  const { id, clusterId, address, pid, latestRun, dataLost } = node;
   const state = node.state === "down" ? "stopped" : node.state;
   const starting = readStartProgress(node);
   const exit = latestRun?.lastExit;
@@ -68,6 +68,7 @@ export function asLocalNode(node: LocalNodeReport): LocalNode {
     exit?.reason.startsWith("SIGKILL") === true ? { killedAtMs: Date.parse(exit.at) } : {};
   const localNode: LocalNode = {
     id,
+    clusterId,
     address,
     state,
     pid,

@@ -1,3 +1,4 @@
+import { otherNodesFlag } from "../../cluster/health/missing-nodes.ts";
 import { reportSecurity, type SecurityWarning } from "../../cluster/health/security-report.ts";
 import { compactDuration, timeOfDay, widthOf, padOrTruncate } from "../text/format.ts";
 import type { ClusterView } from "../../dash-state/select.ts";
@@ -59,6 +60,13 @@ export function headerLine(
 }
 
 function reportedState(view: ClusterView, columns: number): HeaderPart[] {
+  const flag = otherNodesFlag(view.report);
+  if (flag !== null) {
+    return [
+      { text: "✗ OTHER NODES RUN HERE", tone: "bad" },
+      { text: `use ${flag}`, tone: "plain" },
+    ];
+  }
   const [tone, health] = healthLabel(view);
   return [
     { text: health, tone },

@@ -1,6 +1,6 @@
 import { basename, join } from "node:path";
 
-import type { NodeId } from "@quorate/wire";
+import type { ClusterId, NodeId } from "@quorate/wire";
 
 import { CommandError } from "../../shell/errors.ts";
 import type { ClusterLocation } from "../folders/cluster-location.ts";
@@ -19,6 +19,7 @@ export type LocalNodeState = "running" | "paused" | "down";
 /** The current state of a local node, according to its files and the operating system. */
 export interface LocalNodeReport {
   readonly id: NodeId;
+  readonly clusterId: ClusterId;
   readonly address: string;
   readonly port: number;
   /** The URL of its etcd API. Absent if it has none. */
@@ -106,7 +107,13 @@ export function reportNode(
   const folder = nodeFolder(cluster.directory, node.id);
   const dataDirectory = join(folder, "data");
   const address = `${node.host}:${node.port}`;
-  const base = { id: node.id, address, port: node.port, dataDirectory };
+  const base = {
+    id: node.id,
+    clusterId: cluster.clusterId,
+    address,
+    port: node.port,
+    dataDirectory,
+  };
   const etcdEndpoint = etcdUrlOf(cluster, node);
   const etcd = etcdEndpoint === null ? {} : { etcdEndpoint };
   const staticFields = { ...base, ...etcd, logPath: nodeLogPath(folder) };
