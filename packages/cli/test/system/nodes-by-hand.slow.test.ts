@@ -1,9 +1,14 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
-import { eventually, GENEROUS_MS } from "@quorate/testkit/eventually";
+import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import { join } from "node:path";
+import { test, type TestContext } from "node:test";
+import { eventually, GENEROUS_MS, until } from "@quorate/testkit/eventually";
 import { freePorts } from "@quorate/testkit/free-ports";
 import { QUORATED } from "@quorate/testkit/quorated";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
+import { killOnExit } from "@quorate/testkit/process-exit";
+import { LocalQuorate } from "./local-quorate.ts";
 import { blocksOf } from "./manual.ts";
 import { HAS_TMUX, Tmux } from "./tmux.ts";
 
@@ -22,32 +27,94 @@ function leaderAmong(terminals: readonly Tmux[], afterTerm: number) {
   return eventually(`a leader after term ${afterTerm}`, latest, GENEROUS_MS, 200);
 }
 
+/** Types a recipe into three shells, and runs its `quorate` commands once. */
+async function follow(
+  context: TestContext,
+  recipe: string,
+  nameNode: (text: string, name: string) => string,
+) {
+  const ports = await freePorts(3);
+  const quorate = await LocalQuorate.prepare(context);
+  const lines = recipe
+    .replaceAll(/:720(\d)/gu, (_, node: string) => `:${ports[Number(node) - 1]}`)
+    .replaceAll("npx ", "")
+    .split("\n");
+  const commands = lines.filter((line) => /^quorate (?!dash)/u.test(line));
+  const script = lines
+    .filter((line) => !line.startsWith("quorate "))
+    .join("\n")
+    .replace("quorated", `'${process.execPath}' '${QUORATED}'`);
+  const terminals = ports.map(() =>
+    Tmux.start(context, ["bash", "--norc"], {
+      columns: 200,
+      rows: 200,
+      environment: { HISTFILE: "" },
+    }),
+  );
+  const folder = temporaryFolder(context);
+  for (const [at, terminal] of terminals.entries()) {
+    terminal.type(`cd '${folder}'\n${nameNode(script, `n${at + 1}`).trim()}\n`);
+  }
+  for (const terminal of terminals) await terminal.shows(/listening, without data/u);
+  assert.deepEqual(
+    commands.map((command) => command.split(" ")[1]),
+    ["init", "put"],
+  );
+  for (const command of commands) await quorate.succeed(...command.split(" ").slice(1));
+  for (const terminal of terminals) await terminal.shows(/ready pid=[^]*(?:leads|follows)/u);
+  return { quorate, terminals, ports };
+}
+
+async function crash(terminal: Tmux): Promise<void> {
+  process.kill(Number(/ready pid=(\d+)/u.exec(terminal.text())?.[1]), "SIGKILL");
+  await terminal.shows(/Killed/u);
+}
+
+async function stopAll(terminals: readonly Tmux[]): Promise<void> {
+  for (const terminal of terminals) {
+    terminal.press("C-c");
+    await terminal.shows(/info +stopped/u);
+    assert.doesNotMatch(terminal.text(), /\{"/u);
+  }
+}
+
+test(
+  "in the recipe of quorated --help, every node comes back after kill -9, Up and Enter",
+  { skip },
+  async (context) => {
+    const help = execFileSync(process.execPath, [QUORATED, "--help"], { encoding: "utf8" });
+    const example =
+      help.split("\n\n").find((block) => block.includes("quorate init --endpoints")) ?? "";
+    const recipe = example.match(/(?<=^ {4}).*/gmu)?.join("\n") ?? "";
+    const { quorate, terminals, ports } = await follow(context, recipe, (text, name) =>
+      text.replaceAll(/n1(?= )/gu, name),
+    );
+    for (const [at, terminal] of terminals.entries()) {
+      await crash(terminal);
+      terminal.press("Up", "Enter");
+      await terminal.shows(/Killed[^]*ready pid=[^]*(?:leads|follows)/u);
+      assert.match(
+        await quorate.succeed("get", "greeting", "--endpoints", `127.0.0.1:${ports[at]}`),
+        /hello/u,
+      );
+    }
+    await stopAll(terminals);
+  },
+);
+
 test(
   "three nodes started by hand log readable failover messages after kill -9 and Ctrl-Z",
   { skip },
   async (context) => {
-    const ports = await freePorts(3);
-    const terminals = ports.map(() =>
-      Tmux.start(context, ["bash", "--norc"], {
-        columns: 200,
-        rows: 200,
-        environment: { HISTFILE: "" },
-      }),
+    const recipe = blocksOf("docs/guides/tour.md#Run nodes by hand", "sh").join("");
+    const { terminals } = await follow(context, recipe, (text, name) =>
+      text.replace("NAME=n1", `NAME=${name}`),
     );
-    const script = blocksOf("docs/guides/tour.md#Run nodes by hand", "sh")
-      .join("")
-      .replaceAll(/:710(\d)/gu, (_, node: string) => `:${ports[Number(node) - 1]}`)
-      .replace(".quorate/hand", `'${temporaryFolder(context)}'`)
-      .replace("npx quorated", `'${process.execPath}' '${QUORATED}'`);
-    for (const [at, terminal] of terminals.entries()) {
-      terminal.type(script.replace("NAME=n1", `NAME=n${at + 1}`));
-    }
-    for (const terminal of terminals) await terminal.shows(/ready pid=[^]*(?:leads|follows)/u);
 
     const first = await leaderAmong(terminals, 0);
-    process.kill(Number(/ready pid=(\d+)/u.exec(first.terminal.text())?.[1]), "SIGKILL");
+    await crash(first.terminal);
     await leaderAmong(terminals, first.term);
-    first.terminal.type(script.replace("NAME=n1", "").replace(" --bootstrap", ""));
+    first.terminal.press("Up", "Enter");
     await first.terminal.shows(/Killed[^]*follows n\d/u);
 
     const second = await leaderAmong(terminals, first.term);
@@ -57,10 +124,54 @@ test(
     second.terminal.type("fg\n");
     await second.terminal.shows(/Stopped[^]*follows n\d/u);
 
-    for (const terminal of terminals) {
-      terminal.press("C-c");
-      await terminal.shows(/info +stopped/u);
-      assert.doesNotMatch(terminal.text(), /\{"/u);
-    }
+    await stopAll(terminals);
   },
 );
+
+test("status, put and the dashboard point to a node that was started on a stopped cluster's port", async (context) => {
+  const quorate = await LocalQuorate.prepare(context);
+  await quorate.up("-n", "1");
+  await quorate.succeed("down");
+  const advice = async (...args: string[]): Promise<string> => {
+    const { stdout, stderr } = await quorate.fail(4, ...args);
+    return stdout + stderr;
+  };
+  const whileFree = await advice("status");
+  assert.match(whileFree, /n1\tdown.*quorate start n1/u);
+  assert.doesNotMatch(whileFree, /other nodes|--endpoints/u);
+
+  const address = `127.0.0.1:${quorate.basePort}`;
+  const flags = [
+    "--name",
+    "n1",
+    "--data-dir",
+    join(quorate.stateHome, "hand"),
+    "--cluster-id",
+    "demo",
+    "--bootstrap",
+    "--initial-cluster",
+    `n1=${address}`,
+  ];
+  const node = killOnExit(spawn(process.execPath, [QUORATED, ...flags], { stdio: "ignore" }));
+  const exited = once(node, "exit");
+  try {
+    await until(
+      "the node",
+      async () => (await quorate.run(["put", "a", "1", "--endpoints", address])).code === 0,
+    );
+    const texts = [
+      await advice("status"),
+      await advice("put", "a", "2"),
+      await quorate.succeed("dash", "--once"),
+    ];
+    for (const text of texts) {
+      assert.match(text, /other nodes run/iu);
+      assert.ok(text.includes(`--endpoints ${address}`), text);
+      assert.doesNotMatch(text, /\bdown\b|quorate start/u);
+    }
+    assert.match(await quorate.succeed("get", "a", "--endpoints", address), /^1$/mu);
+  } finally {
+    node.kill("SIGKILL");
+    await exited;
+  }
+});

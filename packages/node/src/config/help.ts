@@ -29,9 +29,13 @@ Examples:
   Start or restart a node with the configuration that "quorate new" wrote:
     quorated --config /etc/quorate/quorate.json
 
-  Start a single-node cluster on this machine:
-    quorated --name n1 --data-dir ./n1 --cluster-id demo --bootstrap \\
-      --initial-cluster n1=127.0.0.1:7001
+  Start or restart one of three nodes on this machine (likewise n2 and n3):
+    quorated --name n1 --data-dir ./n1 --cluster-id hand --auto-join \\
+      --initial-cluster n1=127.0.0.1:7201,n2=127.0.0.1:7202,n3=127.0.0.1:7203
+  When all three run, create the cluster once, then use it:
+    quorate init --endpoints 127.0.0.1:7201
+    quorate put greeting hello --endpoints 127.0.0.1:7201,127.0.0.1:7202
+    quorate dash --endpoints 127.0.0.1:7201,127.0.0.1:7202
 
   Restart the second of three nodes, with its settings in a file:
     quorated --config n2.json
