@@ -49,6 +49,8 @@ export interface FeedLine extends FeedNote {
   readonly committedRange: { readonly from: number; readonly to: number } | null;
   /** Null for the dashboard's own notes. */
   readonly kind: EventName | null;
+  /** The node's report. Absent for the dashboard's own notes. */
+  readonly event?: NodeEvent | undefined;
   /**
    * The node on which the event happened, and its links to causes and effects. Used to order the
    * lines.
@@ -167,7 +169,7 @@ function createLine(reporter: Reporter, event: NodeEvent, atMs: number): Unnumbe
   const kind = decodeEventName(event);
   const origin = { ...reporter, ...causalLinks(reporter.node, event) };
   const defaults = { atMs, receivedMs: atMs, occurrenceCount: 1, committedRange: null };
-  return { ...defaults, subject: reporter.node, severity, text, kind, origin };
+  return { ...defaults, subject: reporter.node, severity, text, kind, origin, event };
 }
 
 /**

@@ -13,7 +13,7 @@ export function describeLostContact(links: Links, link: NodeLink, atMs: number):
       return "is down (connection refused)";
     case "silent": {
       const silentMs = atMs - (link.lastMessageMs ?? atMs);
-      return `is connected but has been silent for ${(silentMs / 1000).toFixed(1)} s: paused or stuck`;
+      return `is connected but silent for ${(silentMs / 1000).toFixed(1)} s: paused or stuck`;
     }
     case "turnedAway":
       return `rejected the dashboard's connection: ${link.problem ?? "no reason given"}`;

@@ -418,7 +418,12 @@ function resetStateIfClusterRebuilt(
     // The feed uses terms and log indexes to sort and merge its lines, and both start over in the
     // new cluster. Clear that data from the old lines, so that new lines are not sorted among them
     // or merged into them.
-    feed: state.feed.map((line) => ({ ...line, origin: null, committedRange: null })),
+    feed: state.feed.map((line) => ({
+      ...line,
+      origin: null,
+      committedRange: null,
+      event: undefined,
+    })),
     samples: [],
     entries: new Map(),
     timeline: EMPTY_TIMELINE,

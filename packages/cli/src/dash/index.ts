@@ -6,6 +6,8 @@ import { frameLines } from "./screens/frame.ts";
 import type { Interactive } from "./terminal/interactive.ts";
 import { PlainLog } from "./plain.ts";
 import { recentElection } from "./slow-motion/notices.ts";
+import type { ClusterState } from "../dash-state/cluster-state.ts";
+import { selectView } from "../dash-state/select.ts";
 import { nowMs } from "../dash-state/stream.ts";
 import type { Replay } from "./controller/dashboard-options.ts";
 
@@ -105,7 +107,7 @@ async function runFullScreen(runtime: DashRuntime, options: DashOptions): Promis
   const outcome = await runScreen(content, runtime.quit, options, () => runtime.open());
   const isStandaloneLiveView = (options.replay ?? options.caption) === undefined;
   if (isStandaloneLiveView && outcome !== "tour" && outcome !== 1) {
-    await write(options.stdout, exitMessage(options));
+    await write(options.stdout, exitMessage(dashboard.cluster, options));
   }
   return outcome === "quit" ? 0 : outcome;
 }
@@ -155,9 +157,16 @@ export async function runScreen<Ending>(
   return await outcome;
 }
 
-function exitMessage({ localActions, rewriteHint }: DashOptions): string {
+/** Reminds the user of the nodes that still run. Empty if none is known to. */
+function exitMessage(cluster: ClusterState, { localActions, rewriteHint }: DashOptions): string {
+  const { rows } = selectView(cluster, cluster.lastTickAtMs);
+  const running = rows.filter(
+    ({ condition, localNode, status, isStale }) =>
+      condition !== "down" && (localNode !== null || (status !== null && !isStale)),
+  );
+  if (running.length === 0) return "";
   const stopHint = localActions === null ? "" : rewriteHint(" Stop them with: quorate down");
-  return `The nodes keep running.${stopHint}\n`;
+  return `The nodes ${running.length < rows.length ? "that are up " : ""}keep running.${stopHint}\n`;
 }
 
 /** React and its renderer check NODE_ENV when they load, and are slow in a development build. */

@@ -122,9 +122,7 @@ describe("dashboard state: the status and connection of a node", () => {
     assert.equal(linkState(cluster, "n3"), "live");
     cluster.pass(250, ["n3"]);
     assert.equal(linkState(cluster, "n3"), "silent");
-    assert.deepEqual(cluster.feed(), [
-      "n3 is connected but has been silent for 1.5 s: paused or stuck",
-    ]);
+    assert.deepEqual(cluster.feed(), ["n3 is connected but silent for 1.5 s: paused or stuck"]);
   });
 
   it("dashboard: a silent node is shown as live again at its next keepalive", () => {

@@ -3,6 +3,8 @@ import { test } from "node:test";
 import { RequestError } from "@quorate/client/lib";
 import { countUncachedEntries } from "../../src/dash-state/recent-entries.ts";
 import { writeFailureMessage } from "../../src/dash/controls/write-key.ts";
+import { diagramLines } from "../../src/dash/diagram/draw.ts";
+import { liveScene } from "../../src/dash/diagram/live-scene.ts";
 import { sceneEntry } from "../../src/dash/diagram/scene-entry.ts";
 import { frameLines } from "../../src/dash/screens/frame.ts";
 import { createPaint } from "../../src/dash/text/paint.ts";
@@ -82,8 +84,9 @@ test("dashboard: the mark of a time without a leader does not touch the next lea
 test("dashboard: a write that fails without a majority says so within 80 columns", () => {
   const { view, ui } = driven().press();
   const report = { ...view.report, upVoterCount: 1, voterCount: 3, quorum: 2 };
-  const lineFor = (error: RequestError, health: typeof view.health): string => {
-    const message = writeFailureMessage("k".repeat(50), error, { ...view, report, health });
+  const lineFor = (error: RequestError, health: typeof report.health): string => {
+    const seen = { ...view, report: { ...report, health }, health };
+    const message = writeFailureMessage("k".repeat(50), error, seen);
     return statusLine({ ...ui, message }, 80, createPaint("none"));
   };
   const details = { message: "the details" };
@@ -91,7 +94,12 @@ test("dashboard: a write that fails without a majority says so within 80 columns
     const error = new RequestError("timeout", outcome, details);
     assert.match(lineFor(error, "noQuorum"), /written: no majority, 1\/3 up$/u);
     assert.match(lineFor(error, "noLeader"), /written: there is no leader$/u);
-    assert.match(lineFor(error, "healthy"), /written: the details/u);
+    assert.match(lineFor(error, "healthy"), /written: no reply in time$/u);
+    for (const code of ["leadershipLost", "connectionLost", "noLeader", "unreachable"] as const) {
+      const wordy = new RequestError(code, outcome, { message: "many details ".repeat(9) });
+      assert.match(lineFor(wordy, "noQuorum"), /written: no majority, 1\/3 up$/u);
+      assert.match(lineFor(wordy, "healthy"), /written: [a-z ]+$/u);
+    }
   }
   const refusal = new RequestError("tooLarge", "notApplied", details);
   assert.match(lineFor(refusal, "noQuorum"), /written: the details/u);
@@ -134,5 +142,60 @@ test("dashboard: the latest election win stays visible after many later events",
   for (const size of SIZES) {
     const lines = frameLines(press(), size, { colours: "none", ascii: false });
     assert.match(lines.join("\n"), /n4 +won[^]*event 29/u);
+  }
+});
+
+test("dashboard: a failed write's message goes when the outage ends, and a refusal's stays", async () => {
+  for (const code of ["timeout", "tooLarge"] as const) {
+    const error = new RequestError(code, "notApplied", { message: "the details" });
+    const { cluster, dashboard, screen } = driven({
+      write: (key) => Promise.resolve(writeFailureMessage(key, error, cluster.view())),
+    });
+    for (const id of ["n1", "n2", "n3"]) cluster.refuse(id);
+    await dashboard.tasks.write("x=1");
+    cluster.pass(5000);
+    assert.match(screen(), /x was not written/u);
+    cluster.report();
+    assert.equal(screen().includes("x was not written"), code === "tooLarge");
+  }
+});
+
+test("dashboard: the greeting stays until the offer to replay an election needs its line", () => {
+  const options = { initialStatusText: "New here?" };
+  const calm = driven(options);
+  calm.cluster.pass(60_000);
+  assert.match(calm.screen(), /New here\?/u);
+  assert.match(afterFailover(options).screen(), /^ +n4 won term 8: e replays/mu);
+});
+
+test("dashboard: an idle cluster's diagram shows no rates, no lines between followers and no unused legend", () => {
+  const { cluster, press, screen } = driven();
+  const withRate = (receivedPerSecond: number): string => {
+    for (const id of cluster.ids) {
+      const peers = statusOf(id, cluster.ids).peers.map((peer) => ({
+        ...peer,
+        receivedPerSecond: [id, peer.id].includes("n2") ? receivedPerSecond : 0,
+      }));
+      cluster.report([id], { peers });
+    }
+    return screen();
+  };
+  assert.match(withRate(900), /900 msg\/s/u);
+  assert.doesNotMatch(withRate(20), /msg\/s|T term|▅/u);
+  assert.match(screen(), /─ ━ election timer ─/u);
+  const scene = liveScene(press().view, null);
+  const links = scene.links.filter(({ from, to }) => from !== "n2" && to !== "n2");
+  const draw = (shown: typeof links) =>
+    diagramLines({ ...scene, links: shown }, { columns: 56, rows: 18 }, createPaint("none"));
+  assert.deepEqual(draw(links), draw([]));
+  assert.match(String(draw(links.map((link) => ({ ...link, state: "down" })))), /no link/u);
+});
+
+test("dashboard: a diagram without room for boxes gives way to the logs, also in a partition", () => {
+  const style = { colours: "none", ascii: false } as const;
+  for (const { press } of [SITUATIONS.healthy(), SITUATIONS.partitioned()]) {
+    const [small, large] = SIZES.map((size) => frameLines(press(), size, style).join("\n"));
+    assert.doesNotMatch(small ?? "", /─ Cluster/u);
+    assert.match(large ?? "", /─ Cluster/u);
   }
 });

@@ -15,7 +15,7 @@ function leaderLines(follower: Partial<NodeStatus>): string[] {
   const paint = createPaint("none");
   return [
     logPanel(view, shown, 100, paint),
-    nodeTable(view, shown, { columns: 100, hasLog: true }, paint).lines,
+    nodeTable(view, shown, { columns: 100, logShare: 1 / 5 }, paint).lines,
   ].map((lines) => lines.find((line) => /^\W+n2 /u.test(line)) ?? "");
 }
 

@@ -135,6 +135,20 @@ describe("dash: on a terminal", () => {
     assert.equal(terminal.isCursorShown, true);
   });
 
+  for (const downCount of [1, 3]) {
+    it(`quitting with ${downCount} of 3 nodes down does not say that those keep running`, async (t) => {
+      const { terminal, processes, ended } = await start(t);
+      await terminal.shows(/HEALTHY {2}3\/3 up/u);
+      for (const id of THREE.slice(0, downCount)) await processes.kill(id);
+      await terminal.shows(new RegExp(`n${downCount} +✗ down`, "u"));
+      terminal.press("q");
+      await ended;
+      await terminal.settled();
+      const farewell = /The nodes.*running/u.exec(terminal.lines().join("\n"))?.[0];
+      assert.equal(farewell, downCount === 3 ? undefined : "The nodes that are up keep running");
+    });
+  }
+
   it("Ctrl-C quits the dashboard with exit code 0", async (t) => {
     const { terminal, ended } = await start(t);
     await terminal.shows(/LEADER/u);

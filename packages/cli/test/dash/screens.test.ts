@@ -90,14 +90,15 @@ describe("dashboard screens: a cluster under load", () => {
     }
   });
 
-  it("the dashboard's first page fits the cluster diagram and one row per node, for clusters of one to nine nodes", () => {
+  it("the dashboard's first page fits one row per node, and the diagram where it has boxes, for clusters of one to nine nodes", () => {
     for (let count = 1; count <= 9; count += 1) {
       const cluster = new SyntheticCluster(Array.from({ length: count }, (_, at) => `n${at + 1}`));
       cluster.report();
       const model = { ...driven().press(), view: cluster.view() };
       for (const size of SIZES.slice(count <= 5 ? 0 : 1)) {
         const text = draw(model, size).join("\n");
-        assert.match(text, /─ Cluster[^]*─ Events/u);
+        assert.match(text, /─ Nodes[^]*─ Events/u);
+        assert.equal(text.includes("─ Cluster"), count <= 4 || size.columns > 80);
         assert.equal(text.match(/│[ ▸] n\d .*[●★] \w+ +7 /gu)?.length, count);
       }
     }
@@ -110,7 +111,8 @@ describe("dashboard screens: a cluster under load", () => {
       const details = { firstIndex: 1046 + at, lastIndex: 1046 + at };
       cluster.events("n2", [eventOf(3 + at, "", { kind: "committed", details })]);
     }
-    assert.match(screen(), /leads term 7.*\n.*committed \D*1055/u);
+    assert.match(screen(), /leads term 7/u);
+    assert.doesNotMatch(screen(), /cluster committed/u);
   });
 
   it("the overview page merges connection events into one line, but shows a warning separately", () => {
@@ -173,7 +175,7 @@ describe("dashboard screens: a cluster under load", () => {
               input: `\u001B[<0;${index + 1};${row + 1}M`,
             })),
         );
-        assert.ok(clicks.length >= 6);
+        assert.ok(clicks.length >= (size.columns === 80 ? 3 : 9));
         for (const { nodeId, input } of clicks) {
           assert.deepEqual(mouseTargets(input, lines), [{ nodeId }], JSON.stringify(input));
         }

@@ -189,7 +189,10 @@ test("dash: end-to-end tests against a real three-node cluster", async (context)
         `down after ${Math.round(downMs)} ms, leader ${Math.round(leaderMs)} ms later`,
       );
       await terminal.shows(/△ DEGRADED {2}2\/3 up {2}none may fail/u);
-      // A split vote can push an event off any screen, so the test filters for each.
+      await terminal.shows(
+        new RegExp(`${killed} {2}crashed; n\\d leads term \\d+ after [\\d.]+ m?s`, "u"),
+      );
+      // The page of events keeps the details. A split vote can push them off any screen, so filter.
       terminal.type("/down !detected");
       terminal.press("Enter");
       await terminal.shows(new RegExp(`✗ ${killed} {2}is down \\(connection refused\\)`, "u"));

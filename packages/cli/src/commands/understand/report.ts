@@ -195,7 +195,7 @@ function logsAtTimeSection({ cluster, atMs }: ClusterMoment, startMs: number): s
     ...nodeTable(
       view,
       { rows: view.rows, selectedId: null },
-      { columns: LOG_COLUMNS, hasLog: false },
+      { columns: LOG_COLUMNS, logShare: 0 },
       paint,
     ).lines,
     ...logPanel(view, { rows: view.rows, selectedId: null }, LOG_COLUMNS, paint),

@@ -28,6 +28,7 @@ import type { ScreenModel } from "../screens/model.ts";
 import { selectView } from "../../dash-state/select.ts";
 import type { ClusterState } from "../../dash-state/cluster-state.ts";
 import { type DashInput, emptyCluster, reduce } from "../../dash-state/store.ts";
+import { recentElection } from "../slow-motion/notices.ts";
 import { controlPlayback, Player } from "../slow-motion/player.ts";
 import { TaskRunner } from "../controls/task-runner.ts";
 import { type Task, INITIAL_UI, type UiState } from "../controls/ui-state.ts";
@@ -60,11 +61,14 @@ export class Dashboard {
 
   constructor(options: DashboardOptions) {
     const { replay, initialStatusText } = options;
-    const text = replay?.warning ?? initialStatusText;
     this.#options = options;
     this.#cluster = replay?.initialMoment.cluster ?? emptyCluster(options.nowMs());
     this.#rewindBuffer = replay?.rewindBuffer ?? new RewindBuffer(REWIND_STATES_MAX);
-    const message = text === undefined ? null : ({ severity: "info", text } as const);
+    const text = replay?.warning ?? initialStatusText;
+    // The greeting gives way to the offer to replay an election, which shares its line.
+    const isOutdated = ({ timeline }: ClusterState) =>
+      recentElection(timeline, options.nowMs()) !== null;
+    const message = text === undefined ? null : ({ severity: "info", text, isOutdated } as const);
     this.#ui = { ...INITIAL_UI, frozenMoment: replay?.initialMoment ?? null, message };
     const uiStore = { ui: () => this.#ui, setUi: this.#setUi.bind(this) };
     this.tasks = new TaskRunner(options, uiStore, (input) => this.dispatch(input));
@@ -102,6 +106,9 @@ export class Dashboard {
       this.#ui = afterRebuild(this.#ui);
       this.#fetchedPageData = NO_LOOKUPS;
       this.player.clearAfterRebuild();
+    }
+    if (this.#ui.message?.isOutdated?.(this.#cluster) === true) {
+      this.#ui = { ...this.#ui, message: null };
     }
     this.#ui = withSelectedNode(this.#ui, this.#cluster);
     this.#rewindBuffer.addIfChanged({ atMs, cluster: this.#cluster });

@@ -54,7 +54,7 @@ export function planCommand(action: ClusterAction, context: ShortcutContext): Ac
       return {
         kind: "ask",
         task: { kind: "tour" },
-        question: "take the tour? it takes 2 minutes and uses a separate cluster",
+        question: "take the tour? it takes over 3 minutes and uses a separate cluster",
       };
   }
 }

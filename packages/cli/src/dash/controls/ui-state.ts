@@ -1,4 +1,5 @@
 import type { EventSeverity, NodeId } from "@quorate/wire";
+import type { ClusterState } from "../../dash-state/cluster-state.ts";
 import type { ClusterMoment } from "../../dash-state/moments.ts";
 import type { Mode } from "./keymap.ts";
 import type { Playback } from "./playback.ts";
@@ -23,6 +24,8 @@ export type Task =
 export interface StatusMessage {
   readonly severity: EventSeverity;
   readonly text: string;
+  /** The message is removed once this holds. Otherwise it stays until the next one. */
+  readonly isOutdated?: (cluster: ClusterState) => boolean;
 }
 
 /** The pages that the number keys 1 to 6 open. */

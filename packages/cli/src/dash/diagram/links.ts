@@ -120,13 +120,9 @@ function styleOf(pair: NodePair, scene: Scene, { regions, boxes }: Layout): Line
   );
 }
 
-function idleStyle(
-  { a, b, forward, back }: NodePair,
-  { nodes, isAnimated }: Scene,
-): LineStyle | null {
-  // In the animated view, omit links between followers: they carry no messages, and would distract
-  // from the messages in flight.
-  if (isAnimated === true && a.role === "follower" && b.role === "follower") return null;
+function idleStyle({ a, b, forward, back }: NodePair, { nodes }: Scene): LineStyle | null {
+  // Followers have nothing to say to each other, so their link is drawn only if it has a fault.
+  if (a.role === "follower" && b.role === "follower") return null;
   if (a.role === "unknown" || b.role === "unknown") return null;
   return (forward ?? back) !== undefined && nodes.length <= MAX_NODES_TO_DRAW_IDLE_LINKS
     ? IDLE_STYLE
@@ -225,10 +221,9 @@ function trafficLabels(
   { messagesPerSecond, roundTripMs = null }: SceneLink,
   boxHeight: number,
 ): string[] {
-  // Omit a rate of 0. The rate is measured over the last complete second, so just after an election
-  // it is 0 even on a link that is now active.
+  // The rate of heartbeats alone is always the same, and says nothing.
   const rateLabels =
-    messagesPerSecond === null || messagesPerSecond === 0 || boxHeight < 3
+    messagesPerSecond === null || messagesPerSecond < BUSY_MESSAGES_PER_SECOND || boxHeight < 3
       ? []
       : [`${compactCount(Math.round(messagesPerSecond), 4)} msg/s`];
   const roundTripLabels =

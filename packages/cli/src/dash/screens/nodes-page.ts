@@ -1,5 +1,8 @@
+import { stripVTControlCharacters } from "node:util";
 import type { FeedLine } from "../../dash-state/event-feed.ts";
+import { sumUpElections } from "../../dash-state/failovers.ts";
 import { diagramLines } from "../diagram/draw.ts";
+import { layOut } from "../diagram/layout.ts";
 import { liveScene } from "../diagram/live-scene.ts";
 import { checkLoadAllowed } from "../controls/load-key.ts";
 import { eventLines } from "../widgets/event-lines.ts";
@@ -46,6 +49,21 @@ const COMPACT_LAYOUT = { columns: 80, tableColumns: 48, diagramRows: 12 } as con
 /** On narrow screens at least this tall, the diagram takes the full width, above the table. */
 const TALL_LAYOUT = { rows: 33, diagramRowsMax: 22 } as const;
 
+/** Each explanation, with the pattern of its mark. */
+type Legend = Readonly<Record<string, RegExp>>;
+
+const TABLE_LEGEND: Legend = {
+  "LAG entries behind": / LAG /u,
+  "RTT round trip": / RTT /u,
+  "♥ heartbeat interval": /♥/u,
+};
+
+const DIAGRAM_LEGEND: Legend = {
+  "T term": /\bT\d/u,
+  "━ election timer": /━/u,
+  "▅ election timer": /[▁-▇]/u,
+};
+
 /**
  * Renders the dashboard's first page. It shows as many of these panels as fit: the cluster diagram,
  * the node table, the Raft logs, the traffic graphs and the events.
@@ -66,7 +84,7 @@ function largeLayout(model: ScreenModel, size: ScreenSize, paint: Paint): readon
   const allRows = tableRows(model, Infinity);
   const leftColumns = Math.min(size.columns - 62, Math.round(size.columns * 0.48));
   const rightColumns = size.columns - leftColumns;
-  const table = tablePanel(model, allRows, { columns: rightColumns, hasLog: false }, paint);
+  const table = tablePanel(model, allRows, { columns: rightColumns, logShare: 0 }, paint);
   const logs = logPanel(
     model.view,
     { ...allRows, showsCommands: model.hasKeyboard },
@@ -78,7 +96,7 @@ function largeLayout(model: ScreenModel, size: ScreenSize, paint: Paint): readon
     size.rows - logs.length - EVENTS_MIN_ROWS - 1,
   );
   if (rows < table.length) return null;
-  const diagram = diagramPanel(model, { columns: leftColumns, rows }, paint);
+  const diagram = boxedDiagram(model, { columns: leftColumns, rows }, paint);
   if (diagram === null) return null;
   const spaceBelowTable = { columns: rightColumns, rows: rows - table.length };
   const activity = activityPanels(model, spaceBelowTable, paint);
@@ -88,7 +106,7 @@ function largeLayout(model: ScreenModel, size: ScreenSize, paint: Paint): readon
       : tablePanel(
           model,
           allRows,
-          { columns: rightColumns, hasLog: false, spareRows: spaceBelowTable.rows },
+          { columns: rightColumns, logShare: 0, spareRows: spaceBelowTable.rows },
           paint,
         );
   return [...sideBySide(diagram, rightPanels), ...logs];
@@ -98,7 +116,7 @@ function largeLayout(model: ScreenModel, size: ScreenSize, paint: Paint): readon
 function tallLayout(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] | null {
   if (size.rows < TALL_LAYOUT.rows || !model.hasKeyboard) return null;
   const rows = Math.min(TALL_LAYOUT.diagramRowsMax, Math.round(size.rows * 0.46));
-  const diagram = diagramPanel(model, { ...size, rows }, paint);
+  const diagram = boxedDiagram(model, { ...size, rows }, paint);
   if (diagram === null) return null;
   return [...diagram, ...stackedLayout(model, { ...size, rows: size.rows - rows }, paint)];
 }
@@ -126,11 +144,11 @@ function compactLayout(
     COMPACT_LAYOUT.diagramRows,
   );
   if (size.rows - rows < EVENTS_MIN_ROWS + 2) return null;
-  const diagram = diagramPanel(model, { columns: leftColumns, rows }, paint);
+  const diagram = boxedDiagram(model, { columns: leftColumns, rows }, paint);
   if (diagram === null) return null;
   const activity = activityPanels(model, { columns, rows: rows - tableHeight }, paint);
   const spareRows = rows - tableHeight - activity.length;
-  const table = tablePanel(model, allRows, { columns, hasLog: true, spareRows }, paint);
+  const table = tablePanel(model, allRows, { columns, logShare: 1 / 5, spareRows }, paint);
   return sideBySide(diagram, [...table, ...activity]);
 }
 
@@ -141,7 +159,9 @@ function stackedLayout(model: ScreenModel, size: ScreenSize, paint: Paint): read
     model,
     Math.max(1, size.rows - TABLE_OVERHEAD_ROWS - EVENTS_MIN_ROWS + 1),
   );
-  const table = tablePanel(model, shown, { columns, hasLog: true }, paint);
+  // On a screen, Enter shows the columns that the logs displace. Printed output needs them here.
+  const logShare = model.hasKeyboard ? 1 / 3 : 1 / 5;
+  const table = tablePanel(model, shown, { columns, logShare }, paint);
   const freeRows = size.rows - table.length;
   const rows = Math.min(8, Math.floor(freeRows * 0.42));
   return [...table, ...activityPanels(model, { columns, rows }, paint)];
@@ -158,21 +178,41 @@ function selectedIdOf({ hasKeyboard, selected }: ScreenModel): string | null {
 function tablePanel(
   { view }: ScreenModel,
   shown: TableRows,
-  layout: { readonly columns: number; readonly hasLog: boolean; readonly spareRows?: number },
+  layout: { readonly columns: number; readonly logShare: number; readonly spareRows?: number },
   paint: Paint,
 ): readonly string[] {
   const { length } = shown.rows;
   const table = nodeTable(view, shown, { ...layout, columns: layout.columns - 2 }, paint);
-  const logCaption = layout.hasLog ? `LOG: ${table.caption}` : "";
+  const logCaption = layout.logShare > 0 ? `LOG: ${table.caption}` : "";
   const caption = length < view.rows.length ? `${length} of ${view.rows.length}` : logCaption;
   const size = {
     columns: layout.columns,
     rows: length + TABLE_OVERHEAD_ROWS + (layout.spareRows ?? 0),
   };
-  const footer = layout.hasLog
-    ? legendFooter(table.legendSymbols, size.columns, paint)
-    : paint.tone("dim", " LAG entries behind  RTT round trip  ♥ heartbeat interval ");
+  const footer =
+    layout.logShare > 0
+      ? legendFooter(table.legendSymbols, size.columns, paint)
+      : legendOfDrawn(TABLE_LEGEND, table.lines, paint);
   return panel({ title: "Nodes", caption, footer }, size, paint, () => table.lines);
+}
+
+/** A panel's footer, which explains those marks of `legend` that appear in `lines`. */
+function legendOfDrawn(legend: Legend, lines: readonly string[], paint: Paint): string {
+  const drawn = stripVTControlCharacters(lines.join("\n"));
+  const texts = Object.keys(legend).filter((text) => legend[text]?.test(drawn) === true);
+  return texts.length === 0 ? "" : paint.tone("dim", ` ${texts.join("  ")} `);
+}
+
+/** The cluster diagram, or null if its nodes would have no boxes: it then only repeats the table. */
+function boxedDiagram(
+  model: ScreenModel,
+  size: ScreenSize,
+  paint: Paint,
+): readonly string[] | null {
+  // A partition needs more room. Judge without it, so that it does not rearrange the page.
+  const scene = { ...liveScene(model.view, null), partitionSides: [] };
+  const [box] = layOut(scene, size.columns - 2, size.rows - 2)?.boxes.values() ?? [];
+  return (box?.height ?? 0) < 3 ? null : diagramPanel(model, size, paint);
 }
 
 /** The cluster diagram, or null if it does not fit. */
@@ -186,7 +226,7 @@ export function diagramPanel(
   if (lines === null) return null;
   const caption =
     model.hasKeyboard && model.ui.mode === "browse" ? "e replays the last election" : "";
-  const footer = paint.tone("dim", " T term  ━ ▅ election timer ");
+  const footer = legendOfDrawn(DIAGRAM_LEGEND, lines, paint);
   return panel({ title: "Cluster", caption, footer }, size, paint, () => lines);
 }
 
@@ -237,43 +277,32 @@ export function eventsPanel(
 ): readonly string[] {
   const footer = ` ${leaderTimeline(view, size.columns - 6, paint)} `;
   return panel({ title: "Events", footer }, size, paint, (inner) =>
-    eventLines(
-      lastLinesKeepingElection(condenseFeed(view.feed), view.report.leader?.id, inner.rows),
-      inner,
-      paint,
-    ),
+    eventLines(lastLinesKeepingElections(condenseFeed(view.feed), inner.rows), inner, paint),
   );
 }
 
 /**
- * The last `rows` lines of the event feed. If the line about the current leader's election is older
- * than those, it replaces the top line so that it stays visible.
+ * The last `rows` lines of the event feed, except that the latest election and the failovers before
+ * it stay visible. They get at most half of the rows, so that later events show too.
  */
-function lastLinesKeepingElection(
-  feed: readonly FeedLine[],
-  leaderId: string | undefined,
-  rows: number,
-): readonly FeedLine[] {
-  const lastLines = feed.slice(-rows);
-  const electionWonLine = feed.findLast(
-    ({ kind, subject }) => kind === "electionWon" && subject === leaderId,
-  );
-  return electionWonLine === undefined || rows < 2 || lastLines.includes(electionWonLine)
-    ? lastLines
-    : lastLines.with(0, electionWonLine);
+function lastLinesKeepingElections(feed: readonly FeedLine[], rows: number): readonly FeedLine[] {
+  const kept = feed
+    .filter(({ kind }) => kind === "electionWon")
+    .filter(({ severity }, at, wins) => severity === "warning" || at === wins.length - 1)
+    .filter((_, at, wins) => wins.length - at <= rows / 2);
+  const others = feed.filter((line) => !kept.includes(line)).slice(kept.length - rows);
+  return feed.filter((line) => kept.includes(line) || others.includes(line));
 }
 
 /**
- * Shortens the feed for a small panel, where routine events would push an election out of sight.
- * Keeps only the last commit line, and reduces each burst of similar events to its first line with
- * "(+N similar)".
+ * Shortens the feed for a small panel, where routine events would push news out of sight. Sums up
+ * each election, leaves commits to the node table, and reduces each burst of similar events to its
+ * first line with "(+N similar)".
  */
 function condenseFeed(feed: readonly FeedLine[]): readonly FeedLine[] {
-  const lastCommit = feed.findLast(({ committedRange }) => committedRange !== null);
   const shown: { readonly line: FeedLine; similarCount: number }[] = [];
   const bursts = new Map<string, (typeof shown)[number]>();
-  for (const line of feed) {
-    if (line.committedRange !== null && line !== lastCommit) continue;
+  for (const line of sumUpElections(feed.filter(({ kind }) => kind !== "committed"))) {
     const key = burstKey(line);
     const burst = key === null ? undefined : bursts.get(key);
     if (burst !== undefined && line.atMs - burst.line.atMs < BURST_WINDOW_MS) {

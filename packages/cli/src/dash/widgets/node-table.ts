@@ -48,15 +48,20 @@ export interface TableRows {
   readonly selectedId: string | null;
 }
 
-/** The node table: a heading line and one line per node, with as many columns as fit. */
+/**
+ * The node table: a heading line and one line per node, with as many columns as fit beside
+ * the logs, which get at least `logShare` of the width.
+ */
 export function nodeTable(
   view: ClusterView,
   { rows, selectedId }: TableRows,
-  layout: { readonly columns: number; readonly hasLog: boolean },
+  layout: { readonly columns: number; readonly logShare: number },
   paint: Paint,
 ): ReturnType<typeof logGridFromStatuses> {
-  const { hasLog } = layout;
-  const reservedLogWidth = hasLog ? Math.max(LOG_MIN_WIDTH, Math.floor(layout.columns / 5)) : 0;
+  const hasLog = layout.logShare > 0;
+  const reservedLogWidth = hasLog
+    ? Math.max(LOG_MIN_WIDTH, Math.floor(layout.columns * layout.logShare))
+    : 0;
   const shownColumns = columnsThatFit(tableColumns(view.rows), layout.columns - reservedLogWidth);
   const logWidth = hasLog ? Math.max(0, layout.columns - tableWidth(shownColumns) - 1) : 0;
   const titles = shownColumns.map(({ title, width, align }) => padOrTruncate(title, width, align));

@@ -1,0 +1,162 @@
+/*
+ * Sums up each election in one line, for the first page. A failover makes the nodes report some
+ * twenty events, which would push its cause out of sight at once.
+ */
+import { OBSERVED_FACTS } from "../cluster/events/event-causes.ts";
+import { formatDuration } from "../shell/durations.ts";
+import type { FeedLine } from "./event-feed.ts";
+
+/** A node that finds the leader later than this after the election was away, so its line is news. */
+const FOLLOWS_WITHIN_MS = 1_000;
+
+const ELECTION_STEPS: ReadonlySet<FeedLine["kind"]> = new Set([
+  "roleChanged",
+  "termChanged",
+  "leaderChanged",
+  "electionStarted",
+  "voteGranted",
+  "voteRefused",
+]);
+
+/** The lines that tell how the leader `old` was replaced. */
+interface Story {
+  readonly old: string;
+  readonly win: FeedLine;
+  /** Everything from when the winner last knew of a leader, until it won. */
+  readonly lines: readonly FeedLine[];
+  /** The winner's part of `lines`. */
+  readonly own: readonly FeedLine[];
+  /** The old leader's lines since its term began. They can arrive after the win. */
+  readonly ofOld: readonly FeedLine[];
+}
+
+interface Cause {
+  readonly text: string;
+  /** The lines that the summary makes redundant. */
+  readonly replaces?: readonly FeedLine[];
+  /** The time without a leader, if it is longer than the winner knows. */
+  readonly tookMs?: number;
+}
+
+/**
+ * Replaces the steps of every decided election with one line. Those of an undecided election stay,
+ * because they are all there is to tell.
+ */
+export function sumUpElections(feed: readonly FeedLine[]): readonly FeedLine[] {
+  const wins = feed.filter(({ kind, event }) => kind === "electionWon" && event !== undefined);
+  const latest = wins.at(-1);
+  if (latest === undefined) return feed;
+  const summaries = new Map(wins.map((win) => [win, sumUp(feed, win)]));
+  const replaced = new Set([...summaries.values()].flatMap(({ replaces }) => replaces));
+  const isDecided = (line: FeedLine): boolean =>
+    ELECTION_STEPS.has(line.kind) &&
+    Number(detail(line, "term")) <= termOf(latest) &&
+    (line.kind !== "leaderChanged" || line.atMs - latest.atMs < FOLLOWS_WITHIN_MS);
+  return feed
+    .filter((line) => !replaced.has(line) && !isDecided(line))
+    .map((line) => summaries.get(line)?.line ?? line);
+}
+
+function sumUp(feed: readonly FeedLine[], win: FeedLine) {
+  const story = storyOf(feed, win);
+  const cause = story === null ? null : causeOf(story);
+  if (story === null || cause === null) {
+    // Without the list of voters, the time fits in 80 columns.
+    return { line: { ...win, text: win.text.replace(/ \(.*\)/u, "") }, replaces: [] };
+  }
+  const took = formatDuration(cause.tookMs ?? leaderlessMs(story));
+  const text = `${cause.text}; ${win.subject} leads term ${termOf(win)} after ${took}`;
+  const line: FeedLine = { ...win, subject: story.old, severity: "warning", text };
+  return { line, replaces: cause.replaces ?? [] };
+}
+
+/** Null if the winner knew of no leader, as in a first election or after its own restart. */
+function storyOf(feed: readonly FeedLine[], win: FeedLine): Story | null {
+  const before = feed.slice(0, feed.indexOf(win)).filter(({ origin }) => origin !== null);
+  const start = before.findLastIndex(
+    (line) =>
+      line.subject === win.subject &&
+      (line.kind === "started" ||
+        line.kind === "electionWon" ||
+        (line.kind === "leaderChanged" && detail(line, "leaderId") !== null)),
+  );
+  const lines = before.slice(Math.max(0, start));
+  const own = lines.filter(({ subject }) => subject === win.subject);
+  const transfer = lines.filter((line) => detail(line, "target") === win.subject);
+  const old = [...own, ...transfer].map(leaderNamedBy).find((id) => typeof id === "string");
+  if (old === undefined) return null;
+  const ofOld = feed.filter(
+    (line) =>
+      line.subject === old && termOf(line) >= termOf(before[start]) && termOf(line) <= termOf(win),
+  );
+  return { old, win, lines, own, ofOld };
+}
+
+/** For how long the winner had no leader, by its own clock. A silence begins before it is noticed. */
+function leaderlessMs({ old, win, own }: Story): number {
+  const noticed = own.find(
+    (line) =>
+      isRefusalBy(old, line) ||
+      isPreVote(line) ||
+      line.kind === "steppedDown" ||
+      line.kind === "electionStarted",
+  );
+  const [fromMs = 0, toMs = 0] = [noticed ?? win, win].map(({ event }) => event?.monotonicMs);
+  return toMs - fromMs + Number(detail(noticed, "silenceMs") ?? 0);
+}
+
+/** Null if the nodes' reports do not tell. */
+function causeOf(story: Story): Cause | null {
+  const { old, win, lines, own, ofOld } = story;
+  const campaign = own.findLast(({ kind }) => kind === "electionStarted");
+  if (detail(campaign, "reason") === "leaderFutile") return { text: "stopped committing" };
+  const stepDown = ofOld.findLast((line) => Number(detail(line, "ledTerm")) < termOf(win));
+  if (detail(campaign, "reason") === "timeoutNow") {
+    const isStep = (line: FeedLine) => line === stepDown || detail(line, "target") === win.subject;
+    return { text: "handed over", replaces: ofOld.filter(isStep) };
+  }
+  const reason = detail(stepDown, "reason");
+  if (stepDown !== undefined && reason !== "laterTerm") {
+    const sinceStepDownMs = win.atMs - stepDown.atMs;
+    const tookMs = Math.max(sinceStepDownMs, leaderlessMs(story));
+    if (reason !== "quorumSilent" && reason !== "quorumDown") {
+      return { text: "stepped down", tookMs };
+    }
+    // Both sides notice a partition. If only the leader did, it was the others that were away.
+    const isCutOff = reason === "quorumSilent" && old !== win.subject && tookMs > sinceStepDownMs;
+    return { text: isCutOff ? "was cut off" : "lost its majority", replaces: [stepDown], tookMs };
+  }
+  if (own.some((line) => isRefusalBy(old, line))) {
+    const isReport = (line: FeedLine): boolean =>
+      detail(line, "peer") === old ||
+      line.origin?.establishes?.includes(OBSERVED_FACTS.down(old)) === true;
+    const hasStopped = lines.some(({ subject, kind }) => subject === old && kind === "stopping");
+    return { text: hasStopped ? "shut down" : "crashed", replaces: lines.filter(isReport) };
+  }
+  const isTimeout = (line: FeedLine): boolean =>
+    isPreVote(line) && leaderNamedBy(line) === old && detail(line, "reason") === "timerExpired";
+  return lines.some(isTimeout) ? { text: "went silent" } : null;
+}
+
+/** The node that was the leader at this event, or just before it. */
+function leaderNamedBy(line: FeedLine): unknown {
+  return line.kind === "electionWon" || line.kind === "transferStarted"
+    ? line.subject
+    : (detail(line, "leaderId") ?? detail(line, "previousLeaderId"));
+}
+
+function isPreVote(line: FeedLine): boolean {
+  return detail(line, "to") === "preCandidate";
+}
+
+function isRefusalBy(peer: string, line: FeedLine): boolean {
+  return line.kind === "peerRefused" && detail(line, "peer") === peer;
+}
+
+function termOf(line: FeedLine | undefined): number {
+  return line?.event?.term ?? 0;
+}
+
+function detail(line: FeedLine | undefined, name: string): unknown {
+  return line?.event?.details[name];
+}

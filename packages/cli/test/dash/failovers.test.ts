@@ -1,0 +1,168 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { NodeEvent } from "@quorate/wire";
+import { SeededRandom } from "@quorate/wire/random";
+import { sumUpElections } from "../../src/dash-state/failovers.ts";
+import { frameLines } from "../../src/dash/screens/frame.ts";
+import { driven } from "./driven.ts";
+import { SimulatedElections } from "./simulated-elections.ts";
+import { eventOf, NOON, SyntheticCluster } from "./synthetic.ts";
+
+/** Five nodes that follow n2 in term 7, and the steps of which a failover consists. */
+function watched() {
+  const { cluster, press } = driven();
+  let sequence = 0;
+  let term = 7;
+  const report = (id: string, kind: NodeEvent["kind"], details: NodeEvent["details"] = {}) => {
+    sequence += 1;
+    const event = { kind, term, details, monotonicMs: cluster.atMs - NOON };
+    cluster.events(id, [eventOf(sequence, `${kind} ${sequence}`, event)]);
+  };
+  const othersThan = (...ids: string[]) => cluster.ids.filter((id) => !ids.includes(id));
+  const preVote = (id: string, leaderId: string, reason: string, silenceMs: number) =>
+    report(id, "roleChanged", { to: "preCandidate", term: term + 1, leaderId, reason, silenceMs });
+  const elect = (winner: string, old: string, reason = "preVotesWon") => {
+    term += 1;
+    report(winner, "electionStarted", { term, reason });
+    for (const id of othersThan(winner, old)) {
+      report(id, "voteGranted", { term, candidateId: winner });
+    }
+    cluster.pass(65);
+    report(winner, "electionWon", { term });
+    for (const id of othersThan(winner, old)) {
+      report(id, "leaderChanged", { term, leaderId: winner });
+    }
+  };
+  const crash = (old: string, winner: string) => {
+    cluster.refuse(old);
+    for (const id of othersThan(old)) report(id, "peerDisconnected", { peer: old });
+    for (const id of othersThan(old)) report(id, "peerRefused", { peer: old });
+    preVote(winner, old, "firstInOrder", 40);
+    elect(winner, old);
+  };
+  /** The rows of the first page's events at 80x24, without their times and glyphs. */
+  const events = (): string[] =>
+    frameLines(press(), { columns: 80, rows: 24 }, { colours: "none", ascii: false }).flatMap(
+      (line) => /^│ [\d:.]{12} . (.*?) *│$/u.exec(line)?.[1] ?? [],
+    );
+  for (const id of othersThan("n2")) report(id, "leaderChanged", { term, leaderId: "n2" });
+  cluster.pass(5000);
+  return { cluster, press, report, preVote, elect, crash, events };
+}
+
+test("dashboard: one line tells a crash, and the page of events keeps its details", () => {
+  const { press, crash, events } = watched();
+  crash("n2", "n4");
+  assert.deepEqual(events(), ["n2  crashed; n4 leads term 8 after 65 ms"]);
+  press("3");
+  assert.match(events().join("\n"), /peerRefused[^]*voteGranted[^]*electionWon/u);
+});
+
+test("dashboard: a leader that was stopped is not said to have crashed", () => {
+  const { report, crash, events } = watched();
+  report("n2", "stopping");
+  crash("n2", "n4");
+  assert.deepEqual(events(), ["n2  shut down; n4 leads term 8 after 65 ms"]);
+});
+
+test("dashboard: a freeze counts from the last heartbeat, and the old leader's return leaves its line alone", () => {
+  const { cluster, report, preVote, elect, events } = watched();
+  preVote("n4", "n2", "timerExpired", 350);
+  elect("n4", "n2");
+  const line = "n2  went silent; n4 leads term 8 after 415 ms";
+  assert.deepEqual(events(), [line]);
+  cluster.pass(3000);
+  report("n2", "steppedDown", { term: 8, ledTerm: 7, reason: "laterTerm" });
+  report("n2", "leaderChanged", { term: 8, leaderId: "n4" });
+  assert.match(
+    events().join("\n"),
+    new RegExp(`^${line}\nn2 +steppedDown.*\nn2 +leaderChanged`, "u"),
+  );
+});
+
+test("dashboard: a partition is told apart from followers that were away", () => {
+  for (const [awayMs, line] of [
+    [0, "n2  was cut off; n4 leads term 8 after 415 ms"],
+    [9935, "n2  lost its majority; n4 leads term 8 after 10 s"],
+  ] as const) {
+    const { cluster, report, preVote, elect, events } = watched();
+    report("n2", "steppedDown", { term: 7, ledTerm: 7, reason: "quorumSilent" });
+    cluster.pass(awayMs);
+    preVote("n4", "n2", "timerExpired", 350);
+    elect("n4", "n2");
+    assert.deepEqual(events(), [line]);
+  }
+});
+
+test("dashboard: a transfer is one line, and an aborted one does not explain a later crash", () => {
+  const { report, elect, crash, events } = watched();
+  report("n2", "transferStarted", { target: "n4" });
+  elect("n4", "n2", "timeoutNow");
+  report("n2", "steppedDown", { term: 8, ledTerm: 7, reason: "laterTerm" });
+  report("n2", "transferEnded", { target: "n4", moved: true });
+  assert.deepEqual(events(), ["n2  handed over; n4 leads term 8 after 65 ms"]);
+  report("n4", "transferStarted", { target: "n1" });
+  report("n4", "transferEnded", { target: "n1", moved: false });
+  crash("n4", "n1");
+  assert.equal(events().at(-1), "n4  crashed; n1 leads term 9 after 65 ms");
+});
+
+test("dashboard: two failovers stay above the latest events", () => {
+  const { report, crash, events } = watched();
+  crash("n2", "n4");
+  crash("n4", "n1");
+  for (let count = 0; count < 20; count += 1) report("n1", "snapshotTaken");
+  report("n1", "retired");
+  assert.match(events().join("\n"), /^n2 +crashed; n4 .*\nn4 +crashed; n1 [^]*retired \d+$/u);
+});
+
+test("dashboard: a follower's crash and an undecided election are told in full", () => {
+  const { cluster, preVote, crash, events } = watched();
+  crash("n2", "n4");
+  cluster.refuse("n5");
+  preVote("n1", "n4", "timerExpired", 350);
+  assert.match(events().join("\n"), /n5 +is down.*\nn1 +roleChanged/u);
+});
+
+test("dashboard: an election without an old leader names no cause, and fits with five nodes", () => {
+  const cluster = SyntheticCluster.healthy(["n1", "n2", "n3", "n4", "n5"]);
+  const text = "leads term 1 with 3 of 5 votes (n1 n2 n4), elected in 65 ms";
+  cluster.events("n2", [eventOf(1, text, { kind: "electionWon", term: 1 })]);
+  assert.deepEqual(
+    sumUpElections(cluster.state.feed).map((line) => line.text),
+    ["leads term 1 with 3 of 5 votes, elected in 65 ms"],
+  );
+});
+
+test("dashboard: in simulated elections that it learns of afterwards, every summary names a former leader", () => {
+  const ids = ["n1", "n2", "n3", "n4", "n5"];
+  const causes = new Set<string>();
+  for (let seed = 0; seed < 20; seed += 1) {
+    const simulation = new SimulatedElections(ids, new SeededRandom(String(seed)));
+    simulation.run(1500);
+    const cluster = new SyntheticCluster(ids, 2000);
+    cluster.report();
+    for (const id of ids) {
+      const own = simulation.events.filter(({ node }) => node === id);
+      cluster.events(
+        id,
+        own.map(({ event }) => event),
+        true,
+      );
+    }
+    const wins = simulation.events.filter(({ event }) => event.kind === "electionWon");
+    for (const { subject, text } of sumUpElections(cluster.state.feed)) {
+      const [, cause, winner, term] = /^(.*); (n\d) leads term (\d+) after \d/u.exec(text) ?? [];
+      if (cause === undefined) continue;
+      causes.add(cause);
+      const at = wins.findIndex(({ event }) => event.term === Number(term));
+      assert.equal(wins[at]?.node, winner);
+      assert.ok(
+        wins.slice(0, at).some(({ node }) => node === subject),
+        `seed ${seed}: ${text}`,
+      );
+    }
+  }
+  assert.ok(causes.has("handed over") && causes.has("was cut off"), [...causes].join());
+  assert.ok(!causes.has("crashed"));
+});
