@@ -13,7 +13,7 @@ import { applyRecovery, cancelRecovery, planRecovery } from "@quorate/wire/recov
 import { eventually, GENEROUS_MS, until } from "@quorate/testkit/eventually";
 import { freePorts } from "@quorate/testkit/free-ports";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
-import type { Application } from "../../src/embedding/index.ts";
+import type { Application, CommandContext } from "../../src/embedding/index.ts";
 import { startCluster, startNode } from "../../src/embedding/index.ts";
 import { replyTo } from "./operator.ts";
 
@@ -27,7 +27,11 @@ function refusalIn(answer: Awaited<ReturnType<typeof askNode>>): string {
 /** Counts its commands, so that one applied twice or not at all shows. */
 class Counter implements Application {
   count = 0;
-  apply = (): Uint8Array => Buffer.from(String((this.count += 1)));
+  lastIndex = 0;
+  apply(_: Uint8Array, { index }: CommandContext): Uint8Array {
+    this.lastIndex = index;
+    return Buffer.from(String((this.count += 1)));
+  }
   save = (): Uint8Array => Buffer.from(String(this.count));
   load(state: Uint8Array): void {
     this.count = Number(Buffer.from(state).toString());
@@ -52,7 +56,12 @@ test("an unfinished quorum recovery preserves an embedded node's application sta
       () => false,
     );
   });
-  for (const command of "abc") await client.apply(command, LONG_TIMEOUT);
+  const commandIndexes: number[] = [];
+  for (const command of "abc") {
+    await client.apply(command, LONG_TIMEOUT);
+    await n1.caughtUp();
+    commandIndexes.push(counters[0]?.lastIndex ?? 0);
+  }
   const { revision } = await client.put("key", "old", LONG_TIMEOUT);
   await n2.stop();
 
@@ -101,8 +110,10 @@ test("an unfinished quorum recovery preserves an embedded node's application sta
 
   assert.deepEqual(await cancelRecovery(admin), ["n1"]);
   await until("the old state", () => (n1.status().waiting ?? null) === null);
-  await until("the old commands", () => (counters[0]?.count ?? 0) >= 3);
-  assert.equal(counters[0]?.count, 3);
+  // The commit index on disk may lag, and without n2 nobody can tell n1 that the rest is committed.
+  const { commitIndex } = n1.status();
+  await until("the old commands", () => n1.status().lastApplied >= commitIndex);
+  assert.equal(counters[0]?.count, commandIndexes.filter((index) => index <= commitIndex).length);
 
   await interruptedAt("copying");
   await interruptedAt("founding");
