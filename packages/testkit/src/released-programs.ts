@@ -29,6 +29,7 @@ const RELEASE_COMMITS = {
   "1d50e1c7": "1d50e1c70e495b8c0cea2b561715b4a06e043f11",
   e7590cb8: "e7590cb84eaae53f72395c61f0291cf179bd1dbe",
   "1302743b": "1302743b3a6652910e063e23678f27e3ea730e7a",
+  "02b74c1be": "02b74c1be39228a5f5a2bbe9c3370db99968aa67",
 } as const;
 
 export type Release = keyof typeof RELEASE_COMMITS;

@@ -172,74 +172,86 @@ testWithRelease(
   },
 );
 
-testWithRelease(
-  "1302743b",
-  "a state machine under commands and puts is upgraded and rolled back, with nothing to finish",
-  async (t, released) => {
-    const app = join(temporaryFolder(t), "tickets.mjs");
-    const writeModule = (library: string): void =>
-      writeFileSync(
-        app,
-        `import { defineStateMachine } from ${JSON.stringify(library)};
+const RELEASES_OF_THIS_FORMAT = [
+  { release: "1302743b", title: "with nothing to finish", flags: [] },
+  { release: "02b74c1be", title: "with lease-reads", flags: ["--lease-reads"] },
+] as const;
+
+for (const { release, title, flags } of RELEASES_OF_THIS_FORMAT) {
+  testWithRelease(
+    release,
+    `a state machine under load is upgraded and rolled back ${title}`,
+    async (t, released) => {
+      const app = join(temporaryFolder(t), "tickets.mjs");
+      const writeModule = (library: string): void =>
+        writeFileSync(
+          app,
+          `import { defineStateMachine } from ${JSON.stringify(library)};
         export default defineStateMachine({ tickets: new Map(), padding: "" })
           .command("take", Number, ({ tickets }, owner) => tickets.set(tickets.size, { owner }).size)
           .command("pad", (state, _, { index }) => {
             state.padding = String(index).padEnd(${PADDING_BYTES});
           })
           .query("owners", ({ tickets }) => [...tickets.values()].map(({ owner }) => owner));`,
-      );
-    writeModule(released.clientModule);
-    const site = await Site.start(t, released.quorated, [`--app=${app}`]);
-    const [n1, n2, n3] = site.nodes;
-    assert.ok(n1 !== undefined && n2 !== undefined && n3 !== undefined);
-    await site.succeed("init");
-    await site.untilFormat(12);
-    const { QuorateClient: ReleasedClient } = await releasedLibrary(released);
-    await using oldClient = new ReleasedClient(site.adminOptions());
-    await using newClient = new QuorateClient(site.adminOptions());
-    const writer = new Writer(async (count) => {
-      const client = count % 2 === 0 ? oldClient : newClient;
-      const [ticket] = await Promise.all([
-        client.application().apply("take", count),
-        client.put(PREFIX + count, String(count)),
-      ]);
-      // A lost or repeated command would shift every later ticket.
-      assert.equal(ticket, count + 1);
-    });
-    const pad = () => newClient.application().apply("pad");
-    await pad();
-    const rollOut = async (program: string, library: string): Promise<void> => {
-      // Both other members run the other version, so its snapshot is what n1 installs.
-      await site.restartBehindSnapshot(n1, program, writer, pad);
-      // n1 has loaded the other version's library, as it would from a bundled module.
-      writeModule(library);
-      for (const leader of [n2, n1]) await site.lead(leader, writer);
-      await site.shows(/^(?![^]*(?:Unfinished|not held))[^]*Mixed versions/u);
-      await site.restart(n2, program, writer);
-      for (const leader of [n3, n2]) await site.lead(leader, writer);
-      await site.restart(n3, program, writer);
-      await site.assertSameState(writer);
-    };
+        );
+      writeModule(released.clientModule);
+      const site = await Site.start(t, released.quorated, [`--app=${app}`, ...flags]);
+      const [n1, n2, n3] = site.nodes;
+      assert.ok(n1 !== undefined && n2 !== undefined && n3 !== undefined);
+      await site.succeed("init");
+      await site.untilFormat(12);
+      const { QuorateClient: ReleasedClient } = await releasedLibrary(released);
+      await using oldClient = new ReleasedClient(site.adminOptions());
+      await using newClient = new QuorateClient(site.adminOptions());
+      const writer = new Writer(async (count) => {
+        const client = count % 2 === 0 ? oldClient : newClient;
+        const [ticket] = await Promise.all([
+          client.application().apply("take", count),
+          client.put(PREFIX + count, String(count)),
+        ]);
+        // A lost or repeated command would shift every later ticket.
+        assert.equal(ticket, count + 1);
+        const reader = count % 2 === 0 ? newClient : oldClient;
+        assert.equal((await reader.get(PREFIX + count)).found?.text(), String(count));
+      });
+      const pad = () => newClient.application().apply("pad");
+      await pad();
+      const rollOut = async (program: string, library: string): Promise<void> => {
+        // Both other members run the other version, so its snapshot is what n1 installs.
+        await site.restartBehindSnapshot(n1, program, writer, pad);
+        // n1 has loaded the other version's library, as it would from a bundled module.
+        writeModule(library);
+        for (const leader of [n2, n1]) await site.lead(leader, writer);
+        await site.shows(/^(?![^]*(?:Unfinished|not held))/u);
+        // These sources have the last release's number until the next release.
+        const versions = new Set((await site.statuses()).map((one) => one.softwareVersion));
+        if (versions.size > 1) await site.shows(/Mixed versions/u);
+        await site.restart(n2, program, writer);
+        for (const leader of [n3, n2]) await site.lead(leader, writer);
+        await site.restart(n3, program, writer);
+        await site.assertSameState(writer);
+      };
 
-    await rollOut(QUORATED, import.meta.resolve("@quorate/client/lib"));
-    // Both versions have format 12, so the hold has nothing to keep, and a finish bars no way back.
-    await site.shows(/^(?![^]*(?:Mixed|Unfinished))[^]*The state machine logs effects/u);
-    const finished = JSON.parse(await site.succeed("finish-upgrade", "-o", "json"));
-    assert.deepEqual([finished.isChanged, finished.format], [false, 12]);
-    await rollOut(released.quorated, released.clientModule);
+      await rollOut(QUORATED, import.meta.resolve("@quorate/client/lib"));
+      // Both versions have format 12, so the hold has nothing to keep, and a finish bars no way back.
+      await site.shows(/^(?![^]*(?:Mixed|Unfinished))[^]*The state machine logs effects/u);
+      const finished = JSON.parse(await site.succeed("finish-upgrade", "-o", "json"));
+      assert.deepEqual([finished.isChanged, finished.format], [false, 12]);
+      await rollOut(released.quorated, released.clientModule);
 
-    const owners = Array.from({ length: await writer.stop() }, (_, count) => count);
-    for (const { address: endpoint } of site.nodes) {
-      assert.deepEqual(
-        await oldClient.application().query("owners", undefined, { endpoint }),
-        owners,
-      );
-    }
-    const { kvs } = await oldClient.list({ prefix: PREFIX });
-    assert.equal(kvs.length, owners.length);
-    assert.ok(kvs.every((kv) => kv.version === 1 && kv.keyText() === PREFIX + kv.text()));
-  },
-);
+      const owners = Array.from({ length: await writer.stop() }, (_, count) => count);
+      for (const { address: endpoint } of site.nodes) {
+        assert.deepEqual(
+          await oldClient.application().query("owners", undefined, { endpoint }),
+          owners,
+        );
+      }
+      const { kvs } = await oldClient.list({ prefix: PREFIX });
+      assert.equal(kvs.length, owners.length);
+      assert.ok(kvs.every((kv) => kv.version === 1 && kv.keyText() === PREFIX + kv.text()));
+    },
+  );
+}
 
 /** Three nodes with the settings that `quorate new` writes. They stay the same across versions. */
 class Site {
