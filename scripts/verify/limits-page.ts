@@ -24,7 +24,6 @@ that the API cannot reach the limit. A refused request changes nothing.
 Further limits depend on a node's machine: the size of the store, the memory that the node holds for
 its clients, and the number of connections. A small quota also lowers the limits on leases and on
 unacknowledged writes. [The sizing guide](../guides/sizing.md) explains them.
-Lower limits apply [during an upgrade](../../CHANGELOG.md#upgrading-from-02) from 0.1 or 0.2.
 ${lines.join("\n")}`;
 }
 
