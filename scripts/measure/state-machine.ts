@@ -1,4 +1,4 @@
-/* Compares a typed state machine in two built clones. A clone without `defineStateMachine` logs calls. */
+/* Measures a state machine from `defineStateMachine` in this built clone. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
@@ -8,16 +8,18 @@ import { parseArgs } from "node:util";
 import { LocalNodes } from "./local-nodes.ts";
 import { measureFailovers, QUEUE_MACHINE } from "./queue-failover.ts";
 
-const USAGE = `Usage: node --conditions=@quorate/source scripts/measure/state-machine.ts OTHER_CLONE
+const USAGE = `Usage: node --conditions=@quorate/source scripts/measure/state-machine.ts [--seconds 30]
        node --conditions=@quorate/source scripts/measure/state-machine.ts --objects COUNT
-       node --conditions=@quorate/source scripts/measure/state-machine.ts --queue COUNT [--seconds 60] [CLONE]
+       node --conditions=@quorate/source scripts/measure/state-machine.ts --queue COUNT [--seconds 60]
 
-The first form compares rates in three rounds. The second moves a state of that many objects from
-defineApplication to defineStateMachine, loads it, and counts the elections. The third keeps that many
-objects in a busy queue, and measures the time from a leader's kill to the next put and the next command.
+The first form compares a state machine with the store, each on fresh clusters, in three rounds. Its commands
+of 256 clients run for --seconds. The second moves a state of that many objects from defineApplication to
+defineStateMachine, loads it, and counts the elections. The third keeps that many objects in a busy queue,
+and measures the time from a leader's kill to the next put and the next command.
 `;
 const BASE_PORT = 7641;
 const CHUNK = 5000;
+const ACCOUNTS = 1000;
 const LEDGER_MACHINE = `({ accounts: new Map() })
   .command("open", Number, ({ accounts }, count) => {
     while (count-- > 0) accounts.set(accounts.size, { name: "user" + accounts.size, balance: 0 });
@@ -31,29 +33,25 @@ const LEDGER_MACHINE = `({ accounts: new Map() })
 const folder = mkdtempSync(join(tmpdir(), "quorate-measure-"));
 process.once("exit", () => rmSync(folder, { recursive: true, force: true }));
 
-function writeModule(clone: string, define: string, machine = LEDGER_MACHINE): string[] {
+type Call = (count: number) => Promise<unknown>;
+type Figures = Record<string, number>;
+
+function writeModule(define: string, machine = LEDGER_MACHINE): string[] {
   const path = join(folder, "app.mjs");
-  const source = `import * as quorate from "${pathToFileURL(resolve(clone, "dist/client.js")).href}";
-    export default (quorate.${define} ?? quorate.defineApplication)${machine};`;
+  const source = `import { ${define} } from "${pathToFileURL(resolve("dist/client.js")).href}";
+    export default ${define}${machine};`;
   writeFileSync(path, source);
   return ["--app", path];
 }
 
 /** Returns calls per second. */
-async function load(
-  nodes: LocalNodes,
-  kind: string,
-  callers: number,
-  durationMs: number,
-): Promise<number> {
-  const [app, beganMs] = [nodes.client.application(), performance.now()];
+async function load(call: Call, callers: number, durationMs: number): Promise<number> {
+  const beganMs = performance.now();
   let count = 0;
-  const call = async (): Promise<void> => {
-    while (performance.now() < beganMs + durationMs) {
-      await (kind === "query" ? app.query("balance", count++) : app.apply("transfer", count++));
-    }
+  const repeat = async (): Promise<void> => {
+    while (performance.now() < beganMs + durationMs) await call(count++);
   };
-  await Promise.all(Array.from({ length: callers }, call));
+  await Promise.all(Array.from({ length: callers }, repeat));
   return Math.round((1000 * count) / (performance.now() - beganMs));
 }
 
@@ -69,43 +67,87 @@ function print(row: object): void {
   process.stdout.write(`${JSON.stringify(row)}\n`);
 }
 
-async function measureRates(clone: string): Promise<Record<string, number>> {
-  const nodes = new LocalNodes(clone, BASE_PORT, false, writeModule(clone, "defineStateMachine"));
+/** `busyMs` is how long 256 clients write. */
+async function measureCalls(
+  nodes: LocalNodes,
+  write: Call,
+  read: Call,
+  busyMs: number,
+): Promise<Figures> {
+  const figures: Figures = {};
+  for (const [name, call] of [
+    ["commands or puts", write],
+    ["queries or gets", read],
+  ] as const) {
+    await load(call, 64, 2000);
+    const manyRate = await load(call, 256, call === write ? busyMs : 2000);
+    figures[`${name}, 1 client`] = await load(call, 1, 1500);
+    figures[`${name}, 256 clients`] = manyRate;
+  }
+  const statuses = await nodes.statuses();
+  const mibOf = (wanted: string): number =>
+    Math.max(
+      ...statuses.map(({ role, residentBytes }) => (role === wanted ? residentBytes >>> 20 : 0)),
+    );
+  return {
+    ...figures,
+    "the leader's memory": mibOf("leader"),
+    "a follower's memory": mibOf("follower"),
+  };
+}
+
+async function measureMachine(busyMs: number): Promise<Figures> {
+  const nodes = new LocalNodes(".", BASE_PORT, false, writeModule("defineStateMachine"));
   try {
-    await nodes.client.application().apply("open", 1000);
-    const rates: Record<string, number> = {};
-    for (const kind of ["command", "query"]) {
-      await load(nodes, kind, 64, 2500);
-      for (const callers of [256, 1]) {
-        // Commands run long enough to pay for their merges, which come after 60,000 of them.
-        const durationMs = kind === "command" && callers > 1 ? 30_000 : 2500;
-        rates[`${kind}-${callers}`] = await load(nodes, kind, callers, durationMs);
-      }
-    }
-    print({ clone, ...rates, ...(await observe(nodes)) });
-    return rates;
+    const app = nodes.client.application();
+    await app.apply("open", ACCOUNTS);
+    return await measureCalls(
+      nodes,
+      (n) => app.apply("transfer", n),
+      (n) => app.query("balance", n),
+      busyMs,
+    );
   } finally {
     await nodes.remove();
   }
 }
 
-async function compareRates(other: string): Promise<void> {
-  const ours: Record<string, number>[] = [];
-  const theirs: typeof ours = [];
-  for (const rounds of [theirs, ours, ours, theirs, theirs, ours]) {
-    rounds.push(await measureRates(rounds === ours ? "." : other));
-  }
-  for (const name of Object.keys(ours[0] ?? {})) {
-    const [median = 0, otherMedian = 0] = [ours, theirs].map(
-      (rounds) => rounds.map((rates) => rates[name] ?? 0).toSorted((a, b) => a - b)[1],
-    );
-    print({ name, median, otherMedian, quotient: Number((median / otherMedian).toFixed(2)) });
+async function measureStore(): Promise<Figures> {
+  const nodes = new LocalNodes(".", BASE_PORT);
+  try {
+    const put: Call = (n) => nodes.client.put(`account/${n % ACCOUNTS}`, String(n));
+    await Promise.all(Array.from({ length: ACCOUNTS }, (_, n) => put(n)));
+    return await measureCalls(nodes, put, (n) => nodes.client.get(`account/${n % ACCOUNTS}`), 5000);
+  } finally {
+    await nodes.remove();
   }
 }
 
-async function measureQueue(clone: string, objects: number, trafficMs: number): Promise<void> {
-  const flags = writeModule(clone, "defineStateMachine", QUEUE_MACHINE);
-  const nodes = new LocalNodes(clone, BASE_PORT, false, flags);
+/** Prints each round, and then the medians as a Markdown table. */
+async function compareWithStore(busyMs: number): Promise<void> {
+  const machine: Figures[] = [];
+  const store: Figures[] = [];
+  for (const rounds of [store, machine, machine, store, store, machine]) {
+    const figures = await (rounds === store ? measureStore() : measureMachine(busyMs));
+    rounds.push(figures);
+    print({ of: rounds === store ? "store" : "state machine", ...figures });
+  }
+  process.stdout.write("| what | state machine | store | quotient |\n| --- | --: | --: | --: |\n");
+  for (const name of Object.keys(store[0] ?? {})) {
+    const [ofMachine = 0, ofStore = 0] = [machine, store].map(
+      (rounds) => rounds.map((figures) => figures[name] ?? 0).toSorted((a, b) => a - b)[1],
+    );
+    const cell = (value: number): string =>
+      Number(value.toPrecision(3)).toLocaleString("en-US") +
+      (name.endsWith("memory") ? " MiB" : "/s");
+    const quotient = (ofMachine / ofStore).toFixed(2);
+    process.stdout.write(`| ${name} | ${cell(ofMachine)} | ${cell(ofStore)} | ${quotient} |\n`);
+  }
+}
+
+async function measureQueue(objects: number, trafficMs: number): Promise<void> {
+  const flags = writeModule("defineStateMachine", QUEUE_MACHINE);
+  const nodes = new LocalNodes(".", BASE_PORT, false, flags);
   try {
     for (let left = objects; left > 0; left -= CHUNK) {
       await nodes.client.application().apply("add", Math.min(left, CHUNK));
@@ -117,7 +159,7 @@ async function measureQueue(clone: string, objects: number, trafficMs: number): 
 }
 
 async function measureSize(objects: number): Promise<void> {
-  const nodes = new LocalNodes(".", BASE_PORT, false, writeModule(".", "defineApplication"));
+  const nodes = new LocalNodes(".", BASE_PORT, false, writeModule("defineApplication"));
   const step = async (name: string, run: () => Promise<unknown>): Promise<void> => {
     const before = await observe(nodes);
     const beganMs = performance.now();
@@ -128,21 +170,22 @@ async function measureSize(objects: number): Promise<void> {
   };
   try {
     const app = nodes.client.application();
+    const transfer: Call = (n) => app.apply("transfer", n);
     for (let left = objects; left > 0; left -= CHUNK) {
       await app.apply("open", Math.min(left, CHUNK));
     }
-    writeModule(".", "defineStateMachine");
+    writeModule("defineStateMachine");
     for (const id of ["n1", "n2"]) await nodes.runAsync("restart", id, "--timeout", "60s");
     const [, , last] = await nodes.statuses();
     if (last?.role === "leader") await nodes.client.moveLeader("n1");
     await step("the last restart and the move", async () => {
       const restart = nodes.runAsync("restart", "n3", "--timeout", "60s");
-      await Promise.all([restart, load(nodes, "command", 1, 3000)]);
+      await Promise.all([restart, load(transfer, 1, 3000)]);
       while ((await nodes.statuses()).some((one) => one.stateMachineLog !== "effects")) {
         await sleep(100);
       }
     });
-    await step("commands a second", () => load(nodes, "command", 64, 15_000));
+    await step("commands a second", () => load(transfer, 64, 15_000));
     await step("the first query", () => app.query("balance", 0));
     await nodes.runAsync("move-leader");
     await step("a new leader's first command", () => app.apply("transfer", 0));
@@ -151,18 +194,19 @@ async function measureSize(objects: number): Promise<void> {
   }
 }
 
-const { values, positionals } = parseArgs({
-  allowPositionals: true,
+const { values } = parseArgs({
   options: {
     objects: { type: "string" },
     queue: { type: "string" },
-    seconds: { type: "string", default: "60" },
+    seconds: { type: "string" },
     help: { type: "boolean" },
   },
 });
-const [other] = positionals;
-if (values.objects !== undefined) await measureSize(Number(values.objects));
+if (values.help === true) process.stdout.write(USAGE);
+else if (values.objects !== undefined) await measureSize(Number(values.objects));
 else if (values.queue !== undefined) {
-  await measureQueue(other ?? ".", Number(values.queue), 1000 * Number(values.seconds));
-} else if (other === undefined) process.stdout.write(USAGE);
-else await compareRates(other);
+  await measureQueue(Number(values.queue), 1000 * Number(values.seconds ?? 60));
+} else {
+  // Commands run long enough to pay for their merges, which come after 60,000 of them.
+  await compareWithStore(1000 * Number(values.seconds ?? 30));
+}
