@@ -9,6 +9,9 @@ import type { FeedLine } from "./event-feed.ts";
 /** A node that finds the leader later than this after the election was away, so its line is news. */
 const FOLLOWS_WITHIN_MS = 1_000;
 
+/** A leader was cut off if the others replaced it this soon. Otherwise they may have been away. */
+const CUT_OFF_WITHIN_MS = 2_000;
+
 const ELECTION_STEPS: ReadonlySet<FeedLine["kind"]> = new Set([
   "roleChanged",
   "termChanged",
@@ -122,8 +125,8 @@ function causeOf(story: Story): Cause | null {
     if (reason !== "quorumSilent" && reason !== "quorumDown") {
       return { text: "stepped down", tookMs };
     }
-    // Both sides notice a partition. If only the leader did, it was the others that were away.
-    const isCutOff = reason === "quorumSilent" && old !== win.subject && tookMs > sinceStepDownMs;
+    const isCutOff =
+      reason === "quorumSilent" && old !== win.subject && sinceStepDownMs < CUT_OFF_WITHIN_MS;
     return { text: isCutOff ? "was cut off" : "lost its majority", replaces: [stepDown], tookMs };
   }
   if (own.some((line) => isRefusalBy(old, line))) {

@@ -12,7 +12,8 @@ export function describeLostContact(links: Links, link: NodeLink, atMs: number):
     case "refused":
       return "is down (connection refused)";
     case "silent": {
-      const silentMs = atMs - (link.lastMessageMs ?? atMs);
+      if (link.lastMessageMs === null) return "is connected but silent: paused or stuck";
+      const silentMs = atMs - link.lastMessageMs;
       return `is connected but silent for ${(silentMs / 1000).toFixed(1)} s: paused or stuck`;
     }
     case "turnedAway":

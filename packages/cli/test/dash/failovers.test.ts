@@ -81,14 +81,16 @@ test("dashboard: a freeze counts from the last heartbeat, and the old leader's r
 });
 
 test("dashboard: a partition is told apart from followers that were away", () => {
-  for (const [awayMs, line] of [
-    [0, "n2  was cut off; n4 leads term 8 after 415 ms"],
-    [9935, "n2  lost its majority; n4 leads term 8 after 10 s"],
+  // A follower that was frozen may or may not count that time as silence.
+  for (const [awayMs, silenceMs, line] of [
+    [0, 350, "n2  was cut off; n4 leads term 8 after 415 ms"],
+    [9935, 350, "n2  lost its majority; n4 leads term 8 after 10 s"],
+    [9935, 10_235, "n2  lost its majority; n4 leads term 8 after 10.3 s"],
   ] as const) {
     const { cluster, report, preVote, elect, events } = watched();
     report("n2", "steppedDown", { term: 7, ledTerm: 7, reason: "quorumSilent" });
     cluster.pass(awayMs);
-    preVote("n4", "n2", "timerExpired", 350);
+    preVote("n4", "n2", "timerExpired", silenceMs);
     elect("n4", "n2");
     assert.deepEqual(events(), [line]);
   }
@@ -165,4 +167,10 @@ test("dashboard: in simulated elections that it learns of afterwards, every summ
   }
   assert.ok(causes.has("handed over") && causes.has("was cut off"), [...causes].join());
   assert.ok(!causes.has("crashed"));
+});
+
+test("dashboard: a node that was frozen before it opened gets no length of silence", () => {
+  const cluster = new SyntheticCluster(["n1"]);
+  cluster.end("n1", "silent", "no answer");
+  assert.deepEqual(cluster.feed(), ["n1 is connected but silent: paused or stuck"]);
 });
