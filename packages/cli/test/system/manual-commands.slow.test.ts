@@ -19,6 +19,7 @@ const LONG_ONLY = /quorate (?:tour|verify|lab run)\b/u;
 const UNTIL_CTRL_C = /quorate (?:watch |lease keep-alive |dash$)/u;
 /** Pages and sections that need more than one local cluster, with the test that covers each instead. */
 const TESTED_ELSEWHERE = [
+  "README.md#Kill the leader", // readme.slow.test.ts
   "README.md#Replicate your own state machine", // readme.slow.test.ts
   "docs/guides/members.md", // npm run prove -- deploy; the appendix in manual-hosts.slow.test.ts
   "docs/guides/certificates.md", // certificates-page.slow.test.ts

@@ -23,12 +23,13 @@ export interface ShellExample {
   readonly printed: string | null;
 }
 
-/** A whole page, or for `PATH#HEADING` the page from that second-level heading on. */
+/** A whole page, or for `PATH#HEADING` the section under that second-level heading. */
 function textOf(page: string): string {
   const [path = "", heading] = page.split("#");
   const markdown = readFileSync(join(REPOSITORY, path), "utf8");
   if (heading === undefined) return markdown;
-  return markdown.split(`\n## ${heading}\n`)[1] ?? assert.fail(`there is no ${page}`);
+  const section = markdown.split("\n## ").find((part) => part.startsWith(`${heading}\n`));
+  return section ?? assert.fail(`there is no ${page}`);
 }
 
 /** The fenced blocks of a page that have one of these languages; "" is a block without one. */

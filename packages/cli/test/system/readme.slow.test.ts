@@ -8,6 +8,25 @@ import { LocalQuorate } from "./local-quorate.ts";
 import { ManualShell } from "./manual-shell.ts";
 import { programsOf, shellExamplesOf } from "./manual.ts";
 
+test("README: a write survives the leader, whose term, vote and log are on its disk", async (context) => {
+  const quorate = await LocalQuorate.prepare(context);
+  const shell = new ManualShell(context, quorate);
+  await quorate.up();
+  // Transcripts are listed first, but this one comes last on the page.
+  const [inspect, ...steps] = shellExamplesOf("README.md#Kill the leader");
+  assert.ok(inspect !== undefined);
+  let output = "";
+  for (const { command } of [...steps, inspect]) {
+    const { code, stdout, stderr } = await shell.run(command);
+    assert.equal(code, 0, `${command}\n${stdout}${stderr}`);
+    output += stdout + stderr;
+  }
+  assert.match(output, /Killed (n\d) [^]*^world\nnode +\1 [^]*voted for \1$/mu);
+  for (const line of String(inspect.printed).trim().split("\n")) {
+    assert.match(output, new RegExp(`^${line.replaceAll(/\d+/gu, "\\d+")}$`, "mu"));
+  }
+});
+
 test("README: the client example writes and reads a key, twice in a row", async (context) => {
   const quorate = await LocalQuorate.prepare(context, 1);
   await quorate.up("-n", "1");
