@@ -139,8 +139,10 @@ describe("dash: on a terminal", () => {
     it(`quitting with ${downCount} of 3 nodes down does not say that those keep running`, async (t) => {
       const { terminal, processes, ended } = await start(t);
       await terminal.shows(/HEALTHY {2}3\/3 up/u);
-      for (const id of THREE.slice(0, downCount)) await processes.kill(id);
-      await terminal.shows(new RegExp(`n${downCount} +✗ down`, "u"));
+      for (const id of THREE.slice(0, downCount)) {
+        await processes.kill(id);
+        await terminal.shows(new RegExp(`${id} +✗ down`, "u"));
+      }
       terminal.press("q");
       await ended;
       await terminal.settled();
