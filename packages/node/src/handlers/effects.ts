@@ -11,6 +11,7 @@
 import {
   flatten,
   type FlattenOptions,
+  type LeanObject,
   packCells,
   packData,
   unflatten,
@@ -23,6 +24,9 @@ import { splitRecords } from "./records.ts";
 
 /** The state, and the top-level fields that any version of the module has declared. */
 export type Root = [fields: string[], state: Record<string, unknown>];
+
+/** A {@link Root} as a member holds it. */
+export type LeanRoot = [fields: string[], state: LeanObject];
 
 /** A state as bytes: an encoded {@link Root}, and one record for each later command's effects. */
 export interface EncodedState {
@@ -68,34 +72,37 @@ export function encodeEffects(
 }
 
 /** Applies the effects of consecutive commands. */
-export function applyEffects(root: Root, commands: Iterable<Uint8Array>): void {
+export function applyEffects(root: LeanRoot, commands: Iterable<Uint8Array>): void {
   const buffer = new PatchBuffer();
   for (const effects of commands) applyCommand(root, effects, buffer);
   buffer.flush();
 }
 
 /** Decodes all of `effects` before it changes anything. */
-function applyCommand(root: Root, effects: Uint8Array, buffer: PatchBuffer): void {
+function applyCommand(root: LeanRoot, effects: Uint8Array, buffer: PatchBuffer): void {
   if (effects.length === 0) return;
   const cells = unpackCells(effects);
   const pathsEnd = 1 + (cells[0] as number);
   const paths = unflatten(cells.slice(1, pathsEnd)) as unknown[];
   const objects: unknown[] = [root];
   for (let at = 0; at < paths.length; at += 2) {
-    objects.push(buffer.valueAt(objects[paths[at] as number] as object, paths[at + 1]));
+    objects.push(
+      buffer.valueAt(objects[paths[at] as number] as LeanObject | unknown[], paths[at + 1]),
+    );
   }
   const resolve = (cell: unknown): unknown =>
     Array.isArray(cell) && cell.length === 1 ? () => objects[cell[0] as number] : cell;
-  for (const patch of unflatten(cells.slice(pathsEnd).map(resolve)) as Patch[]) buffer.apply(patch);
-}
-
-export function decodeState({ image, effects }: EncodedState): Root {
-  const root = unpackData(image) as Root;
-  applyEffects(root, splitRecords(effects));
-  return root;
+  const patches = unflatten(cells.slice(pathsEnd).map(resolve), undefined, true) as Patch[];
+  for (const patch of patches) buffer.apply(patch);
 }
 
 /** Returns an image that includes the effects. */
-export function compactState(state: EncodedState): Uint8Array {
-  return packData(decodeState(state), { isChecked: true });
+export function compactState({ image, effects }: EncodedState): Uint8Array {
+  const root = unpackData(image, true) as LeanRoot;
+  applyEffects(root, splitRecords(effects));
+  return packData(root, { isChecked: true });
+}
+
+export function decodeState(state: EncodedState): Root {
+  return unpackData(compactState(state)) as Root;
 }

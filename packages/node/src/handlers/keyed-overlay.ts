@@ -1,5 +1,5 @@
-import { checkDataKey, notDataError, setOwn } from "@quorate/wire";
-import { hasKey, isCollection, type Patch, valueAt } from "./patches.ts";
+import { checkDataKey, type LeanObject, notDataError, setOwn } from "@quorate/wire";
+import type { Patch } from "./patches.ts";
 import { ProxyOverlay } from "./overlay.ts";
 
 interface KeyChanges {
@@ -10,13 +10,13 @@ interface KeyChanges {
 }
 
 /** The overlay of anything with ordered keys. */
-abstract class KeyedOverlay<Base extends object> extends ProxyOverlay<Base> {
+abstract class KeyedOverlay extends ProxyOverlay<LeanObject> {
   protected changes: KeyChanges | null = null;
 
   patches(): Patch[] {
     if (this.changes === null) return [];
     const { removed, replaced, added } = this.changes;
-    const isCleared = isCollection(this.base) && removed.size === this.base.size;
+    const isCleared = this.base.isCollection && removed.size === this.base.size;
     const stored = replaced.size === 0 ? added : new Map([...replaced, ...added]);
     return [[this.base, isCleared ? null : [...removed], stored]];
   }
@@ -24,7 +24,7 @@ abstract class KeyedOverlay<Base extends object> extends ProxyOverlay<Base> {
   dropped(): unknown[] {
     if (this.changes === null) return [];
     const keys = [...this.changes.removed, ...this.changes.replaced.keys()];
-    return keys.flatMap((key) => [key, valueAt(this.base, key)]);
+    return keys.flatMap((key) => [key, this.base.get(key)]);
   }
 
   protected hasKey(key: unknown): boolean {
@@ -35,7 +35,7 @@ abstract class KeyedOverlay<Base extends object> extends ProxyOverlay<Base> {
     const { changes } = this;
     if (changes?.added.has(key) === true) return changes.added.get(key);
     if (changes?.replaced.has(key) === true) return changes.replaced.get(key);
-    return this.#keeps(key) ? this.owner.view(valueAt(this.base, key), this, key) : undefined;
+    return this.#keeps(key) ? this.owner.view(this.base.get(key), this, key) : undefined;
   }
 
   protected setKey(key: unknown, value: unknown): void {
@@ -58,19 +58,19 @@ abstract class KeyedOverlay<Base extends object> extends ProxyOverlay<Base> {
 
   /** Whether the base has the key, and the call has not removed it. */
   #keeps(key: unknown): boolean {
-    return hasKey(this.base, key) && this.changes?.removed.has(key) !== true;
+    return this.base.has(key) && this.changes?.removed.has(key) !== true;
   }
 }
 
-export class ObjectOverlay extends KeyedOverlay<object> {
+export class ObjectOverlay extends KeyedOverlay {
   copy(): object {
-    const copy = Object.create(Reflect.getPrototypeOf(this.base)) as object;
+    const copy = Object.create(this.prototype) as object;
     for (const key of this.ownKeys()) setOwn(copy, key, this.valueOfKey(key));
     return copy;
   }
 
   ownKeys(): string[] {
-    const keys = Object.keys(this.base);
+    const keys = [...this.base.keys()] as string[];
     if (this.changes === null) return keys;
     const { removed, added } = this.changes;
     const current = [...keys.filter((key) => !removed.has(key)), ...added.keys()];
@@ -99,7 +99,7 @@ export class ObjectOverlay extends KeyedOverlay<object> {
 
 type Methods = Record<string | symbol, unknown>;
 
-export class CollectionOverlay extends KeyedOverlay<Map<unknown, unknown> | Set<unknown>> {
+export class CollectionOverlay extends KeyedOverlay {
   #methods: Methods | undefined;
   /**
    * The base's keys that any iteration has reached, and how many at the front are removed. Without
@@ -110,7 +110,7 @@ export class CollectionOverlay extends KeyedOverlay<Map<unknown, unknown> | Set<
   #moreBaseKeys: Iterator<unknown> | undefined;
 
   copy(): object {
-    return this.base instanceof Set ? new Set(this.#keys()) : new Map(this.#entries());
+    return this.base.kind === "Set" ? new Set(this.#keys()) : new Map(this.#entries());
   }
 
   ownKeys(): string[] {
@@ -130,15 +130,15 @@ export class CollectionOverlay extends KeyedOverlay<Map<unknown, unknown> | Set<
     if (key === "size") {
       return base.size + (changes?.added.size ?? 0) - (changes?.removed.size ?? 0);
     }
-    if (key === "constructor") throw unrecognizedError(base.constructor.name);
+    if (key === "constructor") throw unrecognizedError(base.kind);
     this.#methods ??= this.#createMethods();
     if (Object.hasOwn(this.#methods, key)) return this.#methods[key];
     const inherited = this.inherited(key);
-    const isSetMethod = base instanceof Set && Object.hasOwn(Set.prototype, key);
+    const isSetMethod = base.kind === "Set" && Object.hasOwn(Set.prototype, key);
     if (!isSetMethod || typeof inherited !== "function") return inherited;
     // The remaining methods, such as `union`, change nothing, and need a real Set.
     return (other: unknown): unknown =>
-      inherited.call(this.changes === null ? base : this.copy(), other);
+      inherited.call((this.changes === null ? base.table : null) ?? this.copy(), other);
   }
 
   protected write(key: string): void {
@@ -146,7 +146,7 @@ export class CollectionOverlay extends KeyedOverlay<Map<unknown, unknown> | Set<
   }
 
   *#keys(): Generator<unknown, void> {
-    this.#moreBaseKeys ??= this.base.keys();
+    this.#moreBaseKeys ??= this.base.keys()[Symbol.iterator]();
     for (let at = this.#removedAtFront; at < this.base.size; at++) {
       if (at === this.#baseKeys.length) this.#baseKeys.push(this.#moreBaseKeys.next().value);
       const key = this.#baseKeys[at];
@@ -166,7 +166,7 @@ export class CollectionOverlay extends KeyedOverlay<Map<unknown, unknown> | Set<
   }
 
   #entries(): Iterable<[unknown, unknown]> {
-    return this.#iterate((key) => [key, this.base instanceof Set ? key : this.valueOfKey(key)]);
+    return this.#iterate((key) => [key, this.base.kind === "Set" ? key : this.valueOfKey(key)]);
   }
 
   #createMethods(): Methods {
@@ -188,7 +188,7 @@ export class CollectionOverlay extends KeyedOverlay<Map<unknown, unknown> | Set<
         for (const [key, value] of entries()) visit.call(thisArg, value, key, this.view);
       },
     };
-    if (this.base instanceof Set) {
+    if (this.base.kind === "Set") {
       const add = (key: unknown): object => set(key, null);
       return Object.assign(methods, { add, values: keys, [Symbol.iterator]: keys });
     }

@@ -1,5 +1,5 @@
 import { inspect } from "node:util";
-import { notDataError } from "@quorate/wire";
+import { LeanObject, notDataError } from "@quorate/wire";
 import type { Place } from "./effects.ts";
 import type { Patch } from "./patches.ts";
 
@@ -35,6 +35,12 @@ const PRINTABLE = {
   },
 };
 const ARRAY_TARGET = Object.assign([], PRINTABLE);
+const PROTOTYPES: Record<string, object | null> = {
+  Object: Object.prototype,
+  Dictionary: null,
+  Map: Map.prototype,
+  Set: Set.prototype,
+};
 
 /** An overlay whose view is a proxy, and which is that proxy's handler. */
 export abstract class ProxyOverlay<Base extends object> implements Overlay, ProxyHandler<object> {
@@ -49,7 +55,7 @@ export abstract class ProxyOverlay<Base extends object> implements Overlay, Prox
     this.base = base;
     this.parent = parent;
     this.key = key;
-    this.view = new Proxy(Array.isArray(base) ? ARRAY_TARGET : PRINTABLE, this);
+    this.view = new Proxy(base instanceof LeanObject ? PRINTABLE : ARRAY_TARGET, this);
   }
 
   abstract patches(): Patch[];
@@ -92,7 +98,7 @@ export abstract class ProxyOverlay<Base extends object> implements Overlay, Prox
 
   getPrototypeOf(): object | null {
     this.owner.beforeRead();
-    return Reflect.getPrototypeOf(this.base);
+    return this.prototype;
   }
 
   defineProperty(): never {
@@ -105,6 +111,10 @@ export abstract class ProxyOverlay<Base extends object> implements Overlay, Prox
 
   setPrototypeOf(): never {
     throw notDataError("a prototype");
+  }
+
+  protected get prototype(): object | null {
+    return this.base instanceof LeanObject ? (PROTOTYPES[this.base.kind] ?? null) : Array.prototype;
   }
 
   /** `__proto__` is a key like any other, so it is not inherited. */

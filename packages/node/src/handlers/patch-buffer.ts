@@ -1,11 +1,11 @@
+import { LeanObject, shrinkToFit } from "@quorate/wire";
 import {
   applyPatch,
   type ArrayPatch,
-  hasKey,
+  type Keyed,
   type KeyPatch,
   type Patch,
   spliceItems,
-  valueAt,
 } from "./patches.ts";
 
 const CHUNK_ITEMS = 2048;
@@ -24,16 +24,17 @@ export class PatchBuffer {
   readonly #moveCounts = new Map<object, number>();
   readonly #chunks = new Map<unknown[], unknown[][]>();
   /** The keys that come after the target's own. A small table drops its tombstones often. */
-  readonly #added = new Map<object, Map<unknown, unknown>>();
+  readonly #added = new Map<Keyed, Map<unknown, unknown>>();
 
-  valueAt(container: object, key: unknown): unknown {
-    const chunks = this.#chunks.get(container as unknown[]);
-    if (chunks !== undefined) {
-      const [at, offset] = locate(chunks, key as number);
-      return chunks[at]?.[offset];
+  valueAt(container: LeanObject | unknown[], key: unknown): unknown {
+    if (container instanceof LeanObject) {
+      const added = this.#added.get(container);
+      return (added?.has(key) === true ? added : container).get(key);
     }
-    const added = this.#added.get(container);
-    return valueAt(added?.has(key) === true ? added : container, key);
+    const chunks = this.#chunks.get(container);
+    if (chunks === undefined) return container[key as number];
+    const [at, offset] = locate(chunks, key as number);
+    return chunks[at]?.[offset];
   }
 
   apply(patch: Patch): void {
@@ -49,6 +50,7 @@ export class PatchBuffer {
       let length = 0;
       for (const chunk of chunks) for (const item of chunk) array[length++] = item;
       array.length = length;
+      shrinkToFit(array);
     }
   }
 
@@ -56,13 +58,13 @@ export class PatchBuffer {
     const [target, removed, stored] = patch;
     let added = this.#added.get(target);
     if (added === undefined) {
-      if (removed?.length === 0) return applyPatch(patch);
+      if (removed?.length === 0 || (target as LeanObject).table === null) return applyPatch(patch);
       this.#added.set(target, (added = new Map()));
     }
     applyPatch([added, removed, new Map()]);
     const replaced = new Map<unknown, unknown>();
     applyPatch([target, removed, replaced]);
-    for (const [key, value] of stored) (hasKey(target, key) ? replaced : added).set(key, value);
+    for (const [key, value] of stored) (target.has(key) ? replaced : added).set(key, value);
     applyPatch([target, [], replaced]);
     if (added.size < ADDED_MAX_KEYS) return;
     applyPatch([target, [], added]);

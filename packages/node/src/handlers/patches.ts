@@ -1,34 +1,29 @@
-import { setOwn } from "@quorate/wire";
+import { type LeanObject, shrinkToFit } from "@quorate/wire";
 
 export type Leaf = Date | Uint8Array;
+export type Keyed = LeanObject | Map<unknown, unknown>;
 /** For an object, a Map or a Set. Null removes all keys. */
-export type KeyPatch = [target: object, removed: unknown[] | null, stored: Map<unknown, unknown>];
+export type KeyPatch = [target: Keyed, removed: unknown[] | null, stored: Keyed];
 export type ArrayPatch = [target: unknown[], start: number, removedCount: number, items: unknown[]];
-type LeafPatch = [target: Leaf, contents: Leaf];
+/** An overlay's contents are native, and decoded ones are lean. */
+type LeafPatch = [target: LeanObject, contents: Leaf | LeanObject];
 export type Patch = KeyPatch | ArrayPatch | LeafPatch;
 
 /** Spreading more items into one call could overflow the stack. */
 const SPREAD_MAX_ITEMS = 1000;
 
 export function applyPatch(patch: Patch): void {
-  if (patch.length === 4) spliceItems(...patch);
-  else if (patch.length === 3) patchKeys(...patch);
-  else if (patch[0] instanceof Date) patch[0].setTime(Number(patch[1]));
-  else patch[0].set(patch[1] as Uint8Array);
+  if (patch.length === 4) {
+    spliceItems(...patch);
+    shrinkToFit(patch[0]);
+  } else if (patch.length === 3) patchKeys(...patch);
+  else patch[0][0] = (patch[1] as LeanObject)[0];
 }
 
 function patchKeys(...[target, removed, stored]: KeyPatch): void {
-  if (isCollection(target)) {
-    if (removed === null) target.clear();
-    else for (const key of removed) target.delete(key);
-  } else {
-    for (const key of removed ?? Object.keys(target)) Reflect.deleteProperty(target, key as string);
-  }
-  for (const [key, value] of stored) {
-    if (target instanceof Map) target.set(key, value);
-    else if (target instanceof Set) target.add(key);
-    else setOwn(target, key as string, value);
-  }
+  if (removed === null) target.clear();
+  else for (const key of removed) target.delete(key);
+  for (const [key, value] of stored) target.set(key, value);
 }
 
 /** Like `Array.prototype.splice`, but for any number of items. */
@@ -42,20 +37,11 @@ export function spliceItems<T>(array: T[], start: number, count: number, items: 
   return tail;
 }
 
-export function isCollection(value: object): value is Map<unknown, unknown> | Set<unknown> {
-  return value instanceof Map || value instanceof Set;
-}
-
 export function isLeaf(value: unknown): value is Leaf {
   return value instanceof Date || value instanceof Uint8Array;
 }
 
-/** The value of an existing key. The members of a Set have the value null. */
-export function valueAt(container: object, key: unknown): unknown {
-  if (container instanceof Map) return container.get(key);
-  return container instanceof Set ? null : Reflect.get(container, key as string);
-}
-
-export function hasKey(container: object, key: unknown): boolean {
-  return isCollection(container) ? container.has(key) : Object.hasOwn(container, key as string);
+/** The keys and values that a patch stores. */
+export function itemsOf(patch: Patch): unknown[] {
+  return patch.length === 3 ? Array.from(patch[2]).flat() : (patch[3] ?? []);
 }

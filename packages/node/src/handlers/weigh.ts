@@ -1,3 +1,4 @@
+import { LeanObject } from "@quorate/wire";
 import { isLeaf } from "./patches.ts";
 
 const VALUE_BYTES = 8;
@@ -19,6 +20,7 @@ export function weigh(
   for (const object of objects) {
     if (object instanceof Uint8Array) sizeBytes += object.length;
     else if (object instanceof Date) sizeBytes += String(object.getTime()).length;
+    else if (object instanceof LeanObject && object.isLeaf) sizeBytes += String(object[0]).length;
     for (const value of contentsOf(object)) {
       if (sizeBytes >= maxBytes) return sizeBytes;
       sizeBytes += VALUE_BYTES;
@@ -31,7 +33,10 @@ export function weigh(
 }
 
 function* contentsOf(object: object): Generator<unknown, void> {
-  if (Array.isArray(object) || object instanceof Set) yield* object;
+  if (object instanceof LeanObject) {
+    if (object.kind === "Set") yield* object.keys();
+    else if (!object.isLeaf) for (const entry of object) yield* entry;
+  } else if (Array.isArray(object) || object instanceof Set) yield* object;
   else if (!isLeaf(object)) {
     for (const entry of object instanceof Map ? object : Object.entries(object)) yield* entry;
   }

@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { type LeanObject, packData, setOwn, unpackData } from "@quorate/wire";
 import fc from "fast-check";
 import { PatchBuffer } from "../../src/handlers/patch-buffer.ts";
-import { applyPatch, hasKey, valueAt } from "../../src/handlers/patches.ts";
 
 const SIZE = fc.oneof({ weight: 6, arbitrary: fc.nat(2) }, { weight: 1, arbitrary: fc.nat(9000) });
+const lean = (value: object) => unpackData(packData(value), true) as LeanObject;
 const range = (length: number, first = 0) => Array.from({ length }, (_, n) => first + n);
 
 test("patch buffer: generated splices give the same items as on a plain array", () => {
@@ -40,18 +41,26 @@ test("patch buffer: generated changes of keys keep their values and their order"
     kinds,
     fc.array(fc.tuple(fc.option(keys), keys)),
     (create, steps) => {
-      const [target, model, buffer] = [create(), create(), new PatchBuffer()];
+      const [target, model, buffer] = [
+        lean(create()),
+        new Map<string, unknown>(),
+        new PatchBuffer(),
+      ];
       for (const [step, [removed, storedKeys]] of steps.entries()) {
-        const stored = new Map(storedKeys.map((key) => [key, model instanceof Set ? null : step]));
-        applyPatch([model, removed, stored]);
+        const stored = new Map(storedKeys.map((key) => [key, target.kind === "Set" ? null : step]));
+        for (const key of removed ?? model.keys()) model.delete(key);
+        for (const [key, value] of stored) model.set(key, value);
         buffer.apply([target, removed, stored]);
-        if (hasKey(model, "a")) assert.equal(buffer.valueAt(target, "a"), valueAt(model, "a"));
+        if (model.has("a")) assert.equal(buffer.valueAt(target, "a"), model.get("a"));
       }
       buffer.flush();
-      const [actual, expected] = [target, model].map((one) =>
-        one instanceof Map || one instanceof Set ? [...one] : Object.entries(one),
-      );
-      assert.deepEqual(actual, expected);
+      const expected = create();
+      for (const [key, value] of model) {
+        if (expected instanceof Map) expected.set(key, value);
+        else if (expected instanceof Set) expected.add(key);
+        else setOwn(expected, key, value);
+      }
+      assert.deepEqual(packData(target), packData(expected));
     },
   );
   fc.assert(property, { numRuns: 300, seed: 1 });
@@ -64,7 +73,13 @@ test("patch buffer: the writes to a target do not grow with the number of patche
       set: (...[target, key, value]: [object, string, unknown]) =>
         ++writes > 0 && Reflect.set(target, key, value),
     };
-    const [array, record] = [new Proxy<number[]>(range(5000), counting), new Proxy({}, counting)];
+    const array = new Proxy<number[]>(range(5000), counting);
+    const record = lean(new Map(range(5000).entries()));
+    const set = record.set.bind(record);
+    record.set = (key, value) => {
+      writes++;
+      set(key, value);
+    };
     const buffer = new PatchBuffer();
     for (let n = 0; n < patchCount; n++) {
       buffer.apply([array, n, 1, []]);

@@ -38,7 +38,7 @@ interface StoreSize {
 
 /**
  * A state machine's encoded state counts this many times against the quota, because it is decoded
- * for the draft, for queries and for compaction. Small objects grow up to twentyfold when decoded.
+ * for the draft, for queries and for compaction. The sizing guide says how large those copies are.
  */
 export const MACHINE_QUOTA_FACTOR = 32;
 

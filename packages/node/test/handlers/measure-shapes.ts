@@ -1,0 +1,80 @@
+/** Measures how much memory a member's copy of a state takes, as a multiple of its encoded size. */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import {
+  encodeTypedCall,
+  packData,
+  readReplyStatus,
+  readReplyValue,
+  stateMachineCodeOf,
+  unpackData,
+} from "@quorate/wire";
+import { compactState, NO_EFFECTS } from "../../src/handlers/effects.ts";
+import { HandlerHost } from "../../src/handlers/handler-host.ts";
+import { decodeOutcome } from "../../src/handlers/outcome.ts";
+import { StateJournal } from "../../src/handlers/state-journal.ts";
+import createMachine, { countValues, type Shape } from "./generated-shapes.ts";
+
+const VALUES = 20_000;
+const BATCH = {
+  kind: "command",
+  image: null,
+  effects: NO_EFFECTS,
+  calls: [],
+  timeoutMs: 1,
+} as const;
+const TERMS = { index: 1, timeMs: 1, outcomeMaxBytes: Infinity, isFull: false };
+
+/** In a process of its own, so that nobody else's garbage is measured. The worst come first. */
+export function measureShapes(shapes: Shape[]): { shape: Shape; factor: number }[] {
+  const flags = [
+    "--expose-gc",
+    "--single-threaded",
+    "--conditions=@quorate/source",
+    import.meta.filename,
+  ];
+  const output = execFileSync(process.execPath, flags, { input: JSON.stringify(shapes) });
+  const factors = JSON.parse(output.toString()) as number[];
+  return shapes
+    .map((shape, at) => ({ shape, factor: factors[at] ?? assert.fail() }))
+    .toSorted((a, b) => b.factor - a.factor);
+}
+
+function usedBytes(): number {
+  // The decoder keeps its last input.
+  unpackData(packData(0));
+  // Buffers are freed after the collection that finds them.
+  for (let round = 0; round < 2; round++) globalThis.gc?.();
+  const { heapUsed, external } = process.memoryUsage();
+  return heapUsed + external;
+}
+
+/** Returns the encoded size. */
+function fill(host: HandlerHost, empty: Uint8Array, shape: Shape): number {
+  const journal = new StateJournal(empty);
+  const input = { shape, count: Math.max(60, Math.ceil(VALUES / countValues(shape))) };
+  const calls = ["add", "finish"].map((name) => encodeTypedCall(name, input));
+  for (const call of calls) {
+    const result = host.run({ ...BATCH, calls: [call], commands: TERMS });
+    assert.ok(result.kind === "ran");
+    const { reply, effects } = decodeOutcome(result.results[0] ?? assert.fail());
+    assert.equal(readReplyStatus(reply), "ok", String(readReplyValue(reply)));
+    journal.append(effects);
+  }
+  return compactState(journal.state).length;
+}
+
+if (import.meta.main) {
+  const instance = createMachine();
+  const host = new HandlerHost(stateMachineCodeOf(instance) ?? assert.fail());
+  const clear = (): unknown => host.run({ ...BATCH, image: instance.save() });
+  const shapes = JSON.parse(Buffer.concat(await process.stdin.toArray()).toString()) as Shape[];
+  clear();
+  const factors = shapes.map((shape) => {
+    const encodedBytes = fill(host, instance.save(), shape);
+    const fullBytes = usedBytes();
+    clear();
+    return (fullBytes - usedBytes()) / encodedBytes;
+  });
+  console.log(JSON.stringify(factors));
+}
