@@ -5,10 +5,14 @@ import type { ServiceDependencies } from "../member-parts.ts";
 /** Fewer effects are not worth starting a thread, unless the quota is near. */
 const EFFECTS_MIN_BYTES = 4 * 1024 * 1024;
 const BACKLOG_MIN_BYTES = 256 * 1024;
+/** How far a burst may pass the state's limit, so that commands near it need not wait for a merge. */
+const OVERSHOOT_SHARE = 1 / 4;
 /** For each MiB of the image, which takes a few percent of that time to merge. */
 const UNMERGED_MAX_MS = 10_000;
 /** The reserve for commands with `allowWhenFull`, as a share of the state's limit. */
 const RESERVE_SHARE = 1 / 16;
+/** Near the limit a merge is always due, so one is followed by this multiple of its duration. */
+const REST_FACTOR = 4;
 const PAUSE_MS = 250;
 const PAUSE_AFTER_FAILURE_MS = 30_000;
 
@@ -23,6 +27,7 @@ export class JournalCompactor {
   #upToDateAtMs: number;
   /** The smallest image since the state was last found full. */
   #smallestFullBytes = Infinity;
+  #restEndsAtMs = 0;
   #isBusy = false;
   #hasFailed = false;
   #isStopped = false;
@@ -39,8 +44,7 @@ export class JournalCompactor {
   }
 
   get reserveBytes(): number {
-    const { maxBytes } = this.#node.config.storeLimits;
-    return Math.floor((maxBytes / MACHINE_QUOTA_FACTOR) * RESERVE_SHARE);
+    return Math.floor(this.#limitBytes * RESERVE_SHARE);
   }
 
   /** Whether a full state has grown by more than the reserve can explain. */
@@ -53,10 +57,7 @@ export class JournalCompactor {
   get isBehind(): boolean {
     const journal = this.#node.store.machine?.journal ?? null;
     if (journal === null || !this.#isBusy || this.#hasFailed) return false;
-    // A full state's commands are each checked for growth, so only their memory limits the backlog.
-    const roomBytes = this.isFull ? Infinity : this.#roomBytes;
-    const allowedBytes = Math.min(2 * Math.max(EFFECTS_MIN_BYTES, journal.imageBytes), roomBytes);
-    return journal.effectsBytes > allowedBytes + BACKLOG_MIN_BYTES;
+    return journal.effectsBytes > this.#backlogMaxBytes(journal.imageBytes);
   }
 
   check(): void {
@@ -69,10 +70,14 @@ export class JournalCompactor {
     const isOld = nowMs - this.#upToDateAtMs > (UNMERGED_MAX_MS * costBytes) / 2 ** 20;
     const thresholdBytes = Math.min(costBytes, Math.max(0, this.#roomBytes / 2));
     if (!isOld && journal.effectsBytes <= thresholdBytes) return;
+    // A rest ends early rather than make commands wait.
+    const isUrgent = journal.effectsBytes > this.#backlogMaxBytes(journal.imageBytes) / 2;
+    if (nowMs < this.#restEndsAtMs && !isUrgent) return;
     this.#isBusy = true;
     const [{ end }, wasFull] = [journal, this.isFull];
     store.machine?.runner?.compact(journal.state, (image) => {
       if (this.#isStopped) return;
+      this.#restEndsAtMs = clock.nowMs() + REST_FACTOR * (clock.nowMs() - nowMs);
       this.#hasFailed = image instanceof Error;
       if (image instanceof Error) {
         const text =
@@ -94,6 +99,17 @@ export class JournalCompactor {
   stop(): void {
     this.#isStopped = true;
     this.#pause?.cancel();
+  }
+
+  #backlogMaxBytes(imageBytes: number): number {
+    // A full state's commands are each checked for growth, so only their memory limits the backlog.
+    const roomBytes = this.isFull ? Infinity : this.#roomBytes;
+    const marginBytes = Math.max(BACKLOG_MIN_BYTES, OVERSHOOT_SHARE * this.#limitBytes);
+    return Math.min(2 * Math.max(EFFECTS_MIN_BYTES, imageBytes), roomBytes) + marginBytes;
+  }
+
+  get #limitBytes(): number {
+    return this.#node.config.storeLimits.maxBytes / MACHINE_QUOTA_FACTOR;
   }
 
   get #roomBytes(): number {

@@ -1,0 +1,59 @@
+import assert from "node:assert/strict";
+import { DEFAULT_STORE_LIMITS, MACHINE_QUOTA_FACTOR } from "../../src/kv/state/store-limits.ts";
+import { ListCluster } from "./list-cluster.ts";
+import { type Scene, test } from "./scene.ts";
+
+const LIMIT_BYTES = 4_000_000;
+const MERGE_MS = 10_000;
+const storeLimits = { ...DEFAULT_STORE_LIMITS, maxBytes: MACHINE_QUOTA_FACTOR * LIMIT_BYTES };
+
+/** A state of about this size, whose merges on the leader are slow from then on. */
+async function start(scene: Scene, sizeBytes: number) {
+  const cluster = new ListCluster(scene, { storeLimits });
+  await scene.start(cluster);
+  await cluster.apply("fill", sizeBytes / 2);
+  await cluster.apply("fill", sizeBytes / 2 - 300_000);
+  await cluster.apply("fill", 300_000);
+  await scene.runFor(60_000);
+  const runner = cluster.leader?.servingNode?.assembly.store.machine?.runner ?? assert.fail();
+  const compact = runner.compact.bind(runner);
+  const merges = { count: 0 };
+  runner.compact = (state, done) => {
+    merges.count += 1;
+    scene.after(MERGE_MS, () => compact(state, done));
+  };
+  /** Whether the command ends in much less time than a merge takes. */
+  const isQuick = async (name: string, input?: unknown): Promise<boolean> => {
+    const startMs = scene.nowMs;
+    await cluster.apply(name, input);
+    return scene.nowMs - startMs < 1000;
+  };
+  return { cluster, merges, isQuick };
+}
+
+test("near the limit, commands wait for a merge only once they may have passed it by a quarter", async (scene) => {
+  const { isQuick } = await start(scene, 3_900_000);
+  for (let n = 0; n < 11; n++) {
+    assert.ok(await isQuick("fill", 95_000));
+    assert.ok(await isQuick("drop"));
+  }
+  assert.ok(await isQuick("fill", 95_000));
+  assert.equal(await isQuick("drop"), false);
+});
+
+test("a full state rests between merges, but not so long that commands wait", async (scene) => {
+  const { cluster, merges, isQuick } = await start(scene, 4_200_000);
+  const rewrite = async (sizeBytes: number, seconds: number): Promise<void> => {
+    for (let n = 0; n < seconds; n++) {
+      assert.ok(await isQuick("claim", sizeBytes));
+      assert.ok(await isQuick("drop"));
+      await scene.runFor(1000);
+    }
+  };
+  await rewrite(1, 110);
+  assert.equal(merges.count, 3);
+  await rewrite(240_000, 60);
+  await cluster.apply("drop");
+  await scene.runFor(7 * MERGE_MS);
+  await cluster.apply("fill", 1);
+});
