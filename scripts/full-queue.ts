@@ -1,13 +1,15 @@
-/** Proves that the example job queue stays available when it is full, under a real memory limit. */
+/** Proves that the example job queue, and states of the costliest shapes, stay available when they are full, under a real memory limit. */
 import "@quorate/testkit/private-environment";
 import "./terminal/closed-output.ts";
 import assert from "node:assert/strict";
-import { resolve } from "node:path";
-import { type ApplicationClient, QuorateClient, RequestError } from "@quorate/client/lib";
+import { mkdir } from "node:fs/promises";
+import { join, resolve } from "node:path";
+import { type ApplicationClient, QuorateClient } from "@quorate/client/lib";
 import { until } from "@quorate/testkit/eventually";
 import { report, Terminal } from "./deploy/terminal.ts";
 import { LimitedCluster } from "./exhaustion/limited-cluster.ts";
 import { limitThreeNodes } from "./exhaustion/memory-cgroup.ts";
+import { fits, prepareShapes, proveShape, worstShapes } from "./exhaustion/full-shapes.ts";
 import { proveInFolder } from "./prove/parts.ts";
 import { requireFreePorts } from "./terminal/own-ports.ts";
 import { readOptions } from "./terminal/read-options.ts";
@@ -15,27 +17,18 @@ import { readOptions } from "./terminal/read-options.ts";
 const HELP = `Usage: node --conditions=@quorate/source scripts/full-queue.ts [options]
 
   --job-bytes <n>  the size of a job; default: 100
+  --seed <n>       of the generated shapes; default: 1
   --base-port <n>  first of 23 ports; default: 7830
   --help           show this help
 
 Three secure nodes run docs/examples/jobs.ts under a limit of 512 MiB each, with default timeouts. Three times,
-the queue fills up, loses its leader and is emptied. It is skipped unless it may create child cgroups.
+the queue fills up, loses its leader and is emptied. Then so does a state of each of the three generated shapes
+that take the most memory. It is skipped unless it may create cgroups.
 `;
 
 const MODULE = resolve(import.meta.dirname, "../docs/examples/jobs.ts");
 const ROUNDS = 3;
 const WORKERS = Array.from({ length: 64 }, (_, at) => `worker ${at}`);
-
-/** False if the write was refused for lack of room. Any other error, such as a timeout, fails the proof. */
-async function fits(write: Promise<unknown>): Promise<boolean> {
-  try {
-    await write;
-    return true;
-  } catch (error) {
-    if (error instanceof RequestError && error.message.includes("store-max-bytes")) return false;
-    throw error;
-  }
-}
 
 /** Returns the acknowledged jobs. */
 async function fill(queue: ApplicationClient, jobBytes: number): Promise<Set<unknown>> {
@@ -76,8 +69,8 @@ async function proveRound(
   const leader = daemons.find(({ id }) => id === nodeId) ?? assert.fail(nodeId);
   await leader.terminate();
   await empty(client.application(), jobs);
-  // The state's size is measured in the background.
-  await until("room for a put", () => fits(client.put("k", "v")));
+  // The state's size is measured in the background, and the client retries meanwhile.
+  await client.put("k", "v", { timeoutMs: 60_000 });
   leader.launch();
   await leader.waitUntilReady();
   const mib: number[] = [];
@@ -104,12 +97,14 @@ async function main(): Promise<number> {
   const { values } = readOptions("scripts/full-queue.ts", {
     options: {
       "job-bytes": { type: "string", default: "100" },
+      seed: { type: "string", default: "1" },
       "base-port": { type: "string", default: "7830" },
       help: { type: "boolean", default: false },
     },
   });
   const [jobBytes, basePort] = [Number(values["job-bytes"]), Number(values["base-port"])];
-  if (values.help || !(jobBytes > 0 && basePort > 0)) {
+  const seed = Number(values.seed);
+  if (values.help || !(Number.isInteger(seed) && jobBytes > 0 && basePort > 0)) {
     process.stdout.write(HELP);
     return values.help ? 0 : 2;
   }
@@ -117,10 +112,15 @@ async function main(): Promise<number> {
   await using resources = new AsyncDisposableStack();
   const limits = limitThreeNodes(resources);
   if (limits === null) return 0;
-  return await proveInFolder("full-queue", async (folder) => {
-    const cluster = resources.use(
-      new LimitedCluster(new Terminal(folder), limits, basePort, [`--app=${MODULE}`]),
-    );
+  const withCluster = async (
+    folder: string,
+    flags: string[],
+    prove: (cluster: LimitedCluster, client: QuorateClient) => Promise<void>,
+  ): Promise<void> => {
+    // The nodes must stop before their folder is removed, and also at a signal.
+    await using running = resources.use(new AsyncDisposableStack());
+    await mkdir(folder);
+    const cluster = running.use(new LimitedCluster(new Terminal(folder), limits, basePort, flags));
     await cluster.start();
     await until(
       "the state machine",
@@ -128,10 +128,17 @@ async function main(): Promise<number> {
     );
     const endpoints = cluster.nodes.map(({ native }) => native);
     const client = new QuorateClient({ endpoints, credentials: cluster.clusterKey });
-    resources.defer(() => client.close());
-    for (let round = 0; round < ROUNDS; round++) await proveRound(cluster, client, jobBytes);
-    // The nodes must stop before their folder is removed.
-    await resources.disposeAsync();
+    running.defer(() => client.close());
+    await prove(cluster, client);
+  };
+  return await proveInFolder("full-queue", async (folder) => {
+    await withCluster(join(folder, "queue"), [`--app=${MODULE}`], async (cluster, client) => {
+      for (let round = 0; round < ROUNDS; round++) await proveRound(cluster, client, jobBytes);
+    });
+    const shapes = worstShapes(seed);
+    await withCluster(join(folder, "shapes"), prepareShapes(folder), async (cluster, client) => {
+      for (const shape of shapes) await proveShape(cluster, client, shape);
+    });
   });
 }
 

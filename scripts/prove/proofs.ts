@@ -133,8 +133,8 @@ export const PROOFS: readonly Proof[] = [
   {
     name: "full-queue",
     description:
-      "the example job queue fills up, loses its leader and is emptied, under a memory limit of 512 MiB",
-    whole: { minutes: 2, command: ["full-queue.ts"] },
+      "a job queue and the costliest generated shapes fill up, lose their leader and are emptied, under a memory limit of 512 MiB",
+    whole: { minutes: 5, command: ["full-queue.ts"] },
   },
   {
     name: "large-state",

@@ -15,6 +15,7 @@ import {
   packCells,
   packData,
   unflatten,
+  type UnflattenOptions,
   unpackCells,
   unpackData,
 } from "@quorate/wire";
@@ -41,6 +42,11 @@ export interface Place {
 }
 
 export const NO_EFFECTS: Uint8Array = new Uint8Array(0);
+export const LEAN: UnflattenOptions = { isLean: true };
+
+/** A buffer keeps its targets alive, even those that later commands have removed. */
+const BUFFERED_MAX_BYTES = 512 * 1024;
+const ID = Symbol("id");
 
 /**
  * @param places Finds the objects that are already in the state. All others are copied.
@@ -72,14 +78,29 @@ export function encodeEffects(
 }
 
 /** Applies the effects of consecutive commands. */
-export function applyEffects(root: LeanRoot, commands: Iterable<Uint8Array>): void {
-  const buffer = new PatchBuffer();
-  for (const effects of commands) applyCommand(root, effects, buffer);
+export function applyEffects(
+  root: LeanRoot,
+  commands: Iterable<Uint8Array>,
+  options: UnflattenOptions = LEAN,
+): void {
+  let [buffer, bufferedBytes] = [new PatchBuffer(), 0];
+  for (const effects of commands) {
+    applyCommand(root, effects, buffer, options);
+    bufferedBytes += effects.length;
+    if (bufferedBytes < BUFFERED_MAX_BYTES) continue;
+    buffer.flush();
+    [buffer, bufferedBytes] = [new PatchBuffer(), 0];
+  }
   buffer.flush();
 }
 
 /** Decodes all of `effects` before it changes anything. */
-function applyCommand(root: LeanRoot, effects: Uint8Array, buffer: PatchBuffer): void {
+function applyCommand(
+  root: LeanRoot,
+  effects: Uint8Array,
+  buffer: PatchBuffer,
+  options: UnflattenOptions,
+): void {
   if (effects.length === 0) return;
   const cells = unpackCells(effects);
   const pathsEnd = 1 + (cells[0] as number);
@@ -92,15 +113,25 @@ function applyCommand(root: LeanRoot, effects: Uint8Array, buffer: PatchBuffer):
   }
   const resolve = (cell: unknown): unknown =>
     Array.isArray(cell) && cell.length === 1 ? () => objects[cell[0] as number] : cell;
-  const patches = unflatten(cells.slice(pathsEnd).map(resolve), undefined, true) as Patch[];
+  const patches = unflatten(cells.slice(pathsEnd).map(resolve), undefined, options) as Patch[];
   for (const patch of patches) buffer.apply(patch);
 }
 
 /** Returns an image that includes the effects. */
 export function compactState({ image, effects }: EncodedState): Uint8Array {
-  const root = unpackData(image, true) as LeanRoot;
-  applyEffects(root, splitRecords(effects));
-  return packData(root, { isChecked: true });
+  // A Map of all objects could take more memory than they do. An object can be in two places only
+  // if a cell has referred to it, so just those get a number, as a property.
+  const options = {
+    isLean: true,
+    onReference: (object: object) => Reflect.set(object, ID, undefined),
+  };
+  const ids = {
+    get: (object: { [ID]?: number }) => object[ID],
+    set: (object: object, id: number) => ID in object && Reflect.set(object, ID, id),
+  };
+  const root = unpackData(image, options) as LeanRoot;
+  applyEffects(root, splitRecords(effects), options);
+  return packData(root, { isChecked: true, ids });
 }
 
 export function decodeState(state: EncodedState): Root {

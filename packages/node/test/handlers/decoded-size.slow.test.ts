@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { describeShape, generateShapes, type Shape } from "./generated-shapes.ts";
+import { describeShape, generateShapes } from "./generated-shapes.ts";
 import { measureShapes } from "./measure-shapes.ts";
+import type { Shape } from "./shapes-machine.ts";
 
 const shape = (history: string, kind: string, size: number, keys = "signed") =>
   ({ history, kind, size, keys, item: "digit" }) as Shape;
@@ -22,8 +23,16 @@ for (const [name, maxFactor, shapes] of [
       shape("whole", "dictionary", 3, "letter"),
     ],
   ],
-  ["the smallest tables", 35, [shape("shrunk", "set", 257), shape("shrunk", "map", 129)]],
-  ["generated shapes", 35, generateShapes(25, 2)],
+  [
+    "the smallest tables",
+    26,
+    [
+      shape("shrunk", "set", 1025),
+      shape("shrunk", "map", 513),
+      shape("shrunk", "object", 17, "letter"),
+    ],
+  ],
+  ["generated shapes", 26, generateShapes(25, 2)],
 ] satisfies [string, number, Shape[]][]) {
   test(`a member's copy of ${name} takes at most ${maxFactor} times their encoded size`, () => {
     for (const measured of measureShapes(shapes)) {

@@ -1,6 +1,7 @@
 /** Measures how much memory a member's copy of a state takes, as a multiple of its encoded size. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
+import { defineStateMachine } from "@quorate/client/lib";
 import {
   encodeTypedCall,
   packData,
@@ -13,7 +14,7 @@ import { compactState, NO_EFFECTS } from "../../src/handlers/effects.ts";
 import { HandlerHost } from "../../src/handlers/handler-host.ts";
 import { decodeOutcome } from "../../src/handlers/outcome.ts";
 import { StateJournal } from "../../src/handlers/state-journal.ts";
-import createMachine, { countValues, type Shape } from "./generated-shapes.ts";
+import { countValues, defineShapes, type Shape } from "./shapes-machine.ts";
 
 const VALUES = 20_000;
 const BATCH = {
@@ -65,7 +66,7 @@ function fill(host: HandlerHost, empty: Uint8Array, shape: Shape): number {
 }
 
 if (import.meta.main) {
-  const instance = createMachine();
+  const instance = defineShapes(defineStateMachine)();
   const host = new HandlerHost(stateMachineCodeOf(instance) ?? assert.fail());
   const clear = (): unknown => host.run({ ...BATCH, image: instance.save() });
   const shapes = JSON.parse(Buffer.concat(await process.stdin.toArray()).toString()) as Shape[];

@@ -5,7 +5,7 @@ import fc from "fast-check";
 import { PatchBuffer } from "../../src/handlers/patch-buffer.ts";
 
 const SIZE = fc.oneof({ weight: 6, arbitrary: fc.nat(2) }, { weight: 1, arbitrary: fc.nat(9000) });
-const lean = (value: object) => unpackData(packData(value), true) as LeanObject;
+const lean = (value: object) => unpackData(packData(value), { isLean: true }) as LeanObject;
 const range = (length: number, first = 0) => Array.from({ length }, (_, n) => first + n);
 
 test("patch buffer: generated splices give the same items as on a plain array", () => {

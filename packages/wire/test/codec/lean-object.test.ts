@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { type LeanObject, packData, setOwn, unpackData } from "../../src/index.ts";
 
-const lean = (value: unknown) => unpackData(packData(value), true) as LeanObject;
+const lean = (value: unknown) => unpackData(packData(value), { isLean: true }) as LeanObject;
 const range = (length: number) => Array.from({ length }, (_, n) => n);
 const ODD_TEXT = ["__proto__", "", "01", "-1", "1.5", "1e3", "4294967294", "4294967295", "\uD800"];
 const ODD_KEYS = [...ODD_TEXT, null, undefined, Number.NaN, true, 1n, 0.5];
@@ -32,7 +32,7 @@ test("a lean object follows a native one through generated changes, as it moves 
   const keys = fc.oneof(
     fc.shuffledSubarray<unknown>(ODD_KEYS),
     fc.shuffledSubarray<unknown>(range(20).map((n) => `k${n}`)),
-    fc.nat(300).map((count) => range(count).toReversed()),
+    fc.constantFrom(3, 100, 500, 1100).map((count) => range(count).toReversed()),
   );
   const steps = fc.array(fc.tuple(fc.constantFrom("set", "delete", "load"), keys), {
     size: "medium",

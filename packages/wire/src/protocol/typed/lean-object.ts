@@ -3,15 +3,19 @@
  * new order of keys a hidden class, so no multiple of the encoded size would bound a state of native
  * objects. Handlers see the state only through views, so its objects need not be native.
  */
-import type { DataKind } from "./value-cells.ts";
 
 /** More go to a hash table, which is faster and several times as large. */
-const SLOTS_MAX = 256;
+const SLOTS_MAX = 1024;
 /** Text is slower to search than numbers, and its longer encoding pays for a table sooner. */
 const TEXT_KEYS_MAX = 16;
 /** V8 shrinks a table only once three quarters are unused, so it is rebuilt after this share of removals. */
 const REMOVED_MAX_SHARE = 1 / 4;
+/** Beyond this length, spare room costs little beside the items. */
+const SHORT_MAX_SLOTS = 64;
 const NO_INDEX = 2 ** 32 - 1;
+
+/** Where the last long search ended. The next is mostly for the same key, or the following one. */
+let lastSlot = 0;
 
 type Entry = [key: unknown, value: unknown];
 type Table = Map<unknown, unknown> | Set<unknown>;
@@ -31,7 +35,7 @@ const Slots: new (length: number) => Slots = Array;
  * - the content of a Date or of bytes, as a string.
  */
 export class LeanObject extends Slots {
-  readonly kind: Exclude<DataKind, "Array">;
+  readonly kind: "Object" | "Dictionary" | "Map" | "Set" | "Date" | "Uint8Array" | "Buffer";
 
   /** The caller must fill the slots, and then call {@link moveToTableIfLarge}. */
   constructor(kind: LeanObject["kind"], slotCount: number) {
@@ -100,7 +104,11 @@ export class LeanObject extends Slots {
       shrinkToFit(this);
     } else if (table.delete(key) && ++(this[1] as number) > REMOVED_MAX_SHARE * table.size) {
       this.clear();
-      for (const [kept, value] of table.entries()) this.set(kept, value);
+      for (const [kept, value] of table.entries()) {
+        this[this.length] = kept;
+        if (step === 2) this[this.length] = value;
+      }
+      if (!this.moveToTableIfLarge()) shrinkToFit(this);
     }
   }
 
@@ -133,7 +141,7 @@ export class LeanObject extends Slots {
  */
 export function shrinkToFit(array: Slots): void {
   const { length } = array;
-  if (length <= SLOTS_MAX) array.length = 2 * length + 16;
+  if (length <= SHORT_MAX_SLOTS) array.length = 2 * length + 16;
   array.length = length;
 }
 
@@ -148,10 +156,14 @@ function stepOf({ kind }: LeanObject): number {
 
 /** The number of slots if the key is missing. */
 function slotOf(object: LeanObject, key: unknown): number {
-  const [step, isNaN] = [stepOf(object), Number.isNaN(key)];
-  let at = 0;
-  while (at < object.length && !(isNaN ? Number.isNaN(object[at]) : object[at] === key)) at += step;
-  return at;
+  const [{ length }, step, isNaN] = [object, stepOf(object), Number.isNaN(key)];
+  const isLong = length > SHORT_MAX_SLOTS;
+  let at = isLong && lastSlot < length ? lastSlot - (lastSlot % step) : 0;
+  for (let left = length; left > 0; left -= step) {
+    if (isNaN ? Number.isNaN(object[at]) : object[at] === key) return isLong ? (lastSlot = at) : at;
+    at = at + step < length ? at + step : 0;
+  }
+  return length;
 }
 
 /** An object lists such keys first, in ascending order. */
