@@ -17,10 +17,10 @@ async function start(scene: Scene, sizeBytes: number) {
   await scene.runFor(60_000);
   const runner = cluster.leader?.servingNode?.assembly.store.machine?.runner ?? assert.fail();
   const compact = runner.compact.bind(runner);
-  const merges = { count: 0 };
+  const merges = { count: 0, durationMs: MERGE_MS };
   runner.compact = (state, done) => {
     merges.count += 1;
-    scene.after(MERGE_MS, () => compact(state, done));
+    scene.after(merges.durationMs, () => compact(state, done));
   };
   /** Whether the command ends in much less time than a merge takes. */
   const isQuick = async (name: string, input?: unknown): Promise<boolean> => {
@@ -50,10 +50,43 @@ test("a full state rests between merges, but not so long that commands wait", as
       await scene.runFor(1000);
     }
   };
-  await rewrite(1, 110);
+  await rewrite(1, 100);
   assert.equal(merges.count, 3);
-  await rewrite(240_000, 60);
+  await rewrite(20_000, 100);
   await cluster.apply("drop");
   await scene.runFor(7 * MERGE_MS);
+  await cluster.apply("fill", 1);
+});
+
+test("a full state that grows by objects that only seem removed stops at half beyond its limit", async (scene) => {
+  const { cluster } = await start(scene, 4_200_000);
+  let count = 0;
+  await assert.rejects(async () => {
+    for (; count < 100; count++) {
+      await cluster.apply("hold");
+      await cluster.apply("swap", 50_000);
+    }
+  }, /it would grow the state/u);
+  assert.ok(4_200_000 + 50_000 * count <= 1.5 * LIMIT_BYTES, `${count}`);
+});
+
+test("a burst that passes the limit is not taken for the growth of a full state", async (scene) => {
+  const { cluster } = await start(scene, 3_900_000);
+  await cluster.apply("fill", 150_000);
+  for (let n = 0; n < 8; n++) await cluster.apply("fill", 100_000);
+  await scene.runFor(10 * MERGE_MS);
+  await assert.rejects(cluster.apply("fill", 1), /it would grow the state/u);
+  await cluster.apply("hold");
+  await cluster.apply("swap", 1000);
+});
+
+test("a merge that took very long does not delay the next beyond the usual time", async (scene) => {
+  const { cluster, merges } = await start(scene, 4_200_000);
+  merges.durationMs = 100_000;
+  await cluster.apply("claim", 1);
+  await cluster.apply("drop");
+  merges.durationMs = 0;
+  await cluster.apply("drop");
+  await scene.runFor(102_000);
   await cluster.apply("fill", 1);
 });

@@ -72,7 +72,7 @@ export class JournalCompactor {
     if (!isOld && journal.effectsBytes <= thresholdBytes) return;
     // A rest ends early rather than make commands wait.
     const isUrgent = journal.effectsBytes > this.#backlogMaxBytes(journal.imageBytes) / 2;
-    if (nowMs < this.#restEndsAtMs && !isUrgent) return;
+    if (nowMs < this.#restEndsAtMs && !isUrgent && !isOld) return;
     this.#isBusy = true;
     const [{ end }, wasFull] = [journal, this.isFull];
     store.machine?.runner?.compact(journal.state, (image) => {
@@ -86,8 +86,11 @@ export class JournalCompactor {
       } else {
         journal.replaceImage(image, end);
         this.#upToDateAtMs = nowMs;
-        this.#smallestFullBytes =
-          wasFull && this.isFull ? Math.min(this.#smallestFullBytes, image.length) : Infinity;
+        // The commands that ran before the state was found full were not checked for growth.
+        const sizeBytes = image.length + (wasFull ? 0 : journal.effectsBytes);
+        this.#smallestFullBytes = this.isFull
+          ? Math.min(this.#smallestFullBytes, sizeBytes)
+          : Infinity;
       }
       this.#pause = clock.after(this.#hasFailed ? PAUSE_AFTER_FAILURE_MS : PAUSE_MS, () => {
         this.#isBusy = false;
@@ -102,9 +105,12 @@ export class JournalCompactor {
   }
 
   #backlogMaxBytes(imageBytes: number): number {
-    // A full state's commands are each checked for growth, so only their memory limits the backlog.
-    const roomBytes = this.isFull ? Infinity : this.#roomBytes;
-    const marginBytes = Math.max(BACKLOG_MIN_BYTES, OVERSHOOT_SHARE * this.#limitBytes);
+    const marginBytes = Math.max(
+      BACKLOG_MIN_BYTES,
+      OVERSHOOT_SHARE * Math.max(this.#limitBytes, imageBytes),
+    );
+    // A full state's backlog is limited too, because it can grow by objects that only seem removed.
+    const roomBytes = Math.max(this.#roomBytes, -marginBytes / 2);
     return Math.min(2 * Math.max(EFFECTS_MIN_BYTES, imageBytes), roomBytes) + marginBytes;
   }
 
