@@ -94,12 +94,14 @@ export async function proveShape(
   await checkMembers();
   const fullCount = count;
   const { stateMachineBytes, stateMachineMaxBytes } = await cluster.leaderStatus();
-  while (count > 0)
+  while (count > 0) {
     count = (await app.apply("remove", input.count, { timeoutMs: 30_000 })) as number;
+  }
   await client.put("k", "v", { timeoutMs: 60_000 });
   await checkMembers();
-  for (const { id, output } of daemons)
+  for (const { id, output } of daemons) {
     assert.doesNotMatch(output, /cannot be compacted|could not be loaded/u, id);
+  }
   const percent = Math.round((100 * Number(stateMachineBytes)) / Number(stateMachineMaxBytes));
   report(
     "ok",

@@ -1,5 +1,5 @@
 import { checkDataKey, type LeanObject, notDataError, setOwn } from "@quorate/wire";
-import type { Patch } from "./patches.ts";
+import { type Keyed, type Patch, SEARCHES_PER_INDEX } from "./patches.ts";
 import { ProxyOverlay } from "./overlay.ts";
 
 interface KeyChanges {
@@ -12,6 +12,8 @@ interface KeyChanges {
 /** The overlay of anything with ordered keys. */
 abstract class KeyedOverlay extends ProxyOverlay<LeanObject> {
   protected changes: KeyChanges | null = null;
+  #searchCount = 0;
+  #index: Keyed | undefined;
 
   patches(): Patch[] {
     if (this.changes === null) return [];
@@ -35,7 +37,7 @@ abstract class KeyedOverlay extends ProxyOverlay<LeanObject> {
     const { changes } = this;
     if (changes?.added.has(key) === true) return changes.added.get(key);
     if (changes?.replaced.has(key) === true) return changes.replaced.get(key);
-    return this.#keeps(key) ? this.owner.view(this.base.get(key), this, key) : undefined;
+    return this.#keeps(key) ? this.owner.view(this.#searchable().get(key), this, key) : undefined;
   }
 
   protected setKey(key: unknown, value: unknown): void {
@@ -56,9 +58,15 @@ abstract class KeyedOverlay extends ProxyOverlay<LeanObject> {
     return (this.changes ??= { removed: new Set(), replaced: new Map(), added: new Map() });
   }
 
+  #searchable(): Keyed {
+    const { base } = this;
+    if (base.table !== null || base.size <= SEARCHES_PER_INDEX) return base;
+    return ++this.#searchCount <= SEARCHES_PER_INDEX ? base : (this.#index ??= new Map(base));
+  }
+
   /** Whether the base has the key, and the call has not removed it. */
   #keeps(key: unknown): boolean {
-    return this.base.has(key) && this.changes?.removed.has(key) !== true;
+    return this.#searchable().has(key) && this.changes?.removed.has(key) !== true;
   }
 }
 
@@ -101,6 +109,7 @@ type Methods = Record<string | symbol, unknown>;
 
 export class CollectionOverlay extends KeyedOverlay {
   #methods: Methods | undefined;
+  #baseAsSet: object | undefined;
   /**
    * The base's keys that any iteration has reached, and how many at the front are removed. Without
    * them, a loop that keeps evicting the first key would take quadratic time.
@@ -138,7 +147,12 @@ export class CollectionOverlay extends KeyedOverlay {
     if (!isSetMethod || typeof inherited !== "function") return inherited;
     // The remaining methods, such as `union`, change nothing, and need a real Set.
     return (other: unknown): unknown =>
-      inherited.call((this.changes === null ? base.table : null) ?? this.copy(), other);
+      inherited.call(
+        this.changes === null
+          ? (this.#baseAsSet ??= base.table ?? new Set(base.keys()))
+          : this.copy(),
+        other,
+      );
   }
 
   protected write(key: string): void {

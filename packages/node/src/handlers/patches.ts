@@ -1,4 +1,4 @@
-import { type LeanObject, shrinkToFit } from "@quorate/wire";
+import { LeanObject, shrinkToFit } from "@quorate/wire";
 
 export type Leaf = Date | Uint8Array;
 export type Keyed = LeanObject | Map<unknown, unknown>;
@@ -11,6 +11,8 @@ export type Patch = KeyPatch | ArrayPatch | LeafPatch;
 
 /** Spreading more items into one call could overflow the stack. */
 const SPREAD_MAX_ITEMS = 1000;
+/** Indexing a lean object's slots costs about as much as searching them this often. */
+export const SEARCHES_PER_INDEX = 32;
 
 export function applyPatch(patch: Patch): void {
   if (patch.length === 4) {
@@ -21,9 +23,14 @@ export function applyPatch(patch: Patch): void {
 }
 
 function patchKeys(...[target, removed, stored]: KeyPatch): void {
-  if (removed === null) target.clear();
-  else for (const key of removed) target.delete(key);
-  for (const [key, value] of stored) target.set(key, value);
+  const isMany = (removed?.length ?? 0) + stored.size > SEARCHES_PER_INDEX;
+  const index =
+    isMany && target instanceof LeanObject && target.table === null ? new Map(target) : null;
+  const keyed = index ?? target;
+  if (removed === null) keyed.clear();
+  else for (const key of removed) keyed.delete(key);
+  for (const [key, value] of stored) keyed.set(key, value);
+  if (index !== null) (target as LeanObject).assign(index);
 }
 
 /** Like `Array.prototype.splice`, but for any number of items. */

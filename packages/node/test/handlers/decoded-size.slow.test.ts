@@ -29,7 +29,8 @@ for (const [name, maxFactor, shapes] of [
     [
       shape("shrunk", "set", 1025),
       shape("shrunk", "map", 513),
-      shape("shrunk", "object", 17, "letter"),
+      shape("shrunk", "set", 33, "letter"),
+      shape("grown", "set", 129, "mixed"),
     ],
   ],
   ["generated shapes", 26, generateShapes(25, 2)],

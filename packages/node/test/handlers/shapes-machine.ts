@@ -21,6 +21,7 @@ export const KEYS = {
   index: (at: number) => at,
   signed: (at: number) => at - 32,
   sparse: (at: number, n: number) => (n % 100) + 7 * at,
+  mixed: (at: number) => (at < 40 ? String.fromCodePoint(48 + at) : at - 72),
   field: (at: number) => `f${at}`,
   // The order differs from container to container.
   letter: (at: number, n: number) =>

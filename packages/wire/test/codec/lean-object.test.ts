@@ -31,7 +31,7 @@ test("a lean object follows a native one through generated changes, as it moves 
   );
   const keys = fc.oneof(
     fc.shuffledSubarray<unknown>(ODD_KEYS),
-    fc.shuffledSubarray<unknown>(range(20).map((n) => `k${n}`)),
+    fc.shuffledSubarray<unknown>(range(40).map((n) => `k${n}`)),
     fc.constantFrom(3, 100, 500, 1100).map((count) => range(count).toReversed()),
   );
   const steps = fc.array(fc.tuple(fc.constantFrom("set", "delete", "load"), keys), {

@@ -7,15 +7,12 @@
 /** More go to a hash table, which is faster and several times as large. */
 const SLOTS_MAX = 1024;
 /** Text is slower to search than numbers, and its longer encoding pays for a table sooner. */
-const TEXT_KEYS_MAX = 16;
+const TEXT_KEYS_MAX = 32;
 /** V8 shrinks a table only once three quarters are unused, so it is rebuilt after this share of removals. */
 const REMOVED_MAX_SHARE = 1 / 4;
 /** Beyond this length, spare room costs little beside the items. */
 const SHORT_MAX_SLOTS = 64;
 const NO_INDEX = 2 ** 32 - 1;
-
-/** Where the last long search ended. The next is mostly for the same key, or the following one. */
-let lastSlot = 0;
 
 type Entry = [key: unknown, value: unknown];
 type Table = Map<unknown, unknown> | Set<unknown>;
@@ -75,7 +72,11 @@ export class LeanObject extends Slots {
 
   set(key: unknown, value: unknown): void {
     const { table, length } = this;
-    if (table !== null) return addTo(table, key, value);
+    if (table !== null) {
+      addTo(table, key, value);
+      if (typeof key !== "string" && table.size * stepOf(this) <= SLOTS_MAX) this.assign(table);
+      return;
+    }
     const at = slotOf(this, key);
     this[at] = key;
     if (this.kind !== "Set") this[at + 1] = value;
@@ -85,9 +86,9 @@ export class LeanObject extends Slots {
   moveToTableIfLarge(): boolean {
     const [{ length }, step] = [this, stepOf(this)];
     if (length <= TEXT_KEYS_MAX * step) return false;
-    let textKeyCount = 0;
-    for (let at = 0; at < length; at += step) if (typeof this[at] !== "number") textKeyCount += 1;
-    if (length <= SLOTS_MAX && textKeyCount <= TEXT_KEYS_MAX) return false;
+    for (let at = 0; length <= SLOTS_MAX && at < length; at += step) {
+      if (typeof this[at] !== "string") return false;
+    }
     const table: Table = this.kind === "Set" ? new Set() : new Map();
     for (let at = 0; at < length; at += step) addTo(table, this[at], this[at + 1]);
     [this[0], this[1], this.length] = [table, 0, 2];
@@ -103,13 +104,18 @@ export class LeanObject extends Slots {
       this.length = at;
       shrinkToFit(this);
     } else if (table.delete(key) && ++(this[1] as number) > REMOVED_MAX_SHARE * table.size) {
-      this.clear();
-      for (const [kept, value] of table.entries()) {
-        this[this.length] = kept;
-        if (step === 2) this[this.length] = value;
-      }
-      if (!this.moveToTableIfLarge()) shrinkToFit(this);
+      this.assign(table);
     }
+  }
+
+  /** Replaces the contents. */
+  assign(table: Table): void {
+    this.clear();
+    for (const [key, value] of table.entries()) {
+      this[this.length] = key;
+      if (this.kind !== "Set") this[this.length] = value;
+    }
+    if (!this.moveToTableIfLarge()) shrinkToFit(this);
   }
 
   clear(): void {
@@ -117,8 +123,8 @@ export class LeanObject extends Slots {
   }
 
   keys(): Iterable<unknown> {
-    const { table } = this;
-    return table !== null && this.isCollection ? table.keys() : [...this].map(([key]) => key);
+    if (!this.isCollection) return [...this].map(([key]) => key);
+    return this.table?.keys() ?? keysInSlots(this);
   }
 
   /** In the order of the native object. A Set's members are also their values. */
@@ -157,13 +163,13 @@ function stepOf({ kind }: LeanObject): number {
 /** The number of slots if the key is missing. */
 function slotOf(object: LeanObject, key: unknown): number {
   const [{ length }, step, isNaN] = [object, stepOf(object), Number.isNaN(key)];
-  const isLong = length > SHORT_MAX_SLOTS;
-  let at = isLong && lastSlot < length ? lastSlot - (lastSlot % step) : 0;
-  for (let left = length; left > 0; left -= step) {
-    if (isNaN ? Number.isNaN(object[at]) : object[at] === key) return isLong ? (lastSlot = at) : at;
-    at = at + step < length ? at + step : 0;
-  }
-  return length;
+  let at = 0;
+  while (at < length && !(isNaN ? Number.isNaN(object[at]) : object[at] === key)) at += step;
+  return at;
+}
+
+function* keysInSlots(object: LeanObject): Generator<unknown, void> {
+  for (let at = 0; at < object.length; at += stepOf(object)) yield object[at];
 }
 
 /** An object lists such keys first, in ascending order. */
