@@ -32,6 +32,8 @@ export interface FeedNote {
 
 /** One line of the feed. Lines are in causal order: no line precedes its cause. */
 export interface FeedLine extends FeedNote {
+  /** Shown where `text` does not fit. */
+  readonly shortText?: string;
   /** Increases with each new line, and does not change when the line moves. */
   readonly number: number;
   /**

@@ -9,9 +9,6 @@ import type { FeedLine } from "./event-feed.ts";
 /** A node that finds the leader later than this after the election was away, so its line is news. */
 const FOLLOWS_WITHIN_MS = 1_000;
 
-/** A leader was cut off if the others replaced it this soon. Otherwise they may have been away. */
-const CUT_OFF_WITHIN_MS = 2_000;
-
 const ELECTION_STEPS: ReadonlySet<FeedLine["kind"]> = new Set([
   "roleChanged",
   "termChanged",
@@ -64,12 +61,13 @@ function sumUp(feed: readonly FeedLine[], win: FeedLine) {
   const story = storyOf(feed, win);
   const cause = story === null ? null : causeOf(story);
   if (story === null || cause === null) {
-    // Without the list of voters, the time fits in 80 columns.
-    return { line: { ...win, text: win.text.replace(/ \(.*\)/u, "") }, replaces: [] };
+    const text = win.text.replace(/ \(.*\)/u, "");
+    return { line: { ...win, text, shortText: text.replace(/ with .* votes/u, "") }, replaces: [] };
   }
   const took = formatDuration(cause.tookMs ?? leaderlessMs(story));
   const text = `${cause.text}; ${win.subject} leads term ${termOf(win)} after ${took}`;
-  const line: FeedLine = { ...win, subject: story.old, severity: "warning", text };
+  const shortText = `${cause.text}; ${win.subject}, term ${termOf(win)}, ${took}`;
+  const line: FeedLine = { ...win, subject: story.old, severity: "warning", text, shortText };
   return { line, replaces: cause.replaces ?? [] };
 }
 
@@ -120,14 +118,10 @@ function causeOf(story: Story): Cause | null {
   }
   const reason = detail(stepDown, "reason");
   if (stepDown !== undefined && reason !== "laterTerm") {
-    const sinceStepDownMs = win.atMs - stepDown.atMs;
-    const tookMs = Math.max(sinceStepDownMs, leaderlessMs(story));
-    if (reason !== "quorumSilent" && reason !== "quorumDown") {
-      return { text: "stepped down", tookMs };
-    }
-    const isCutOff =
-      reason === "quorumSilent" && old !== win.subject && sinceStepDownMs < CUT_OFF_WITHIN_MS;
-    return { text: isCutOff ? "was cut off" : "lost its majority", replaces: [stepDown], tookMs };
+    const tookMs = Math.max(win.atMs - stepDown.atMs, leaderlessMs(story));
+    return reason === "quorumSilent" || reason === "quorumDown"
+      ? { text: "lost quorum", replaces: [stepDown], tookMs }
+      : { text: "stepped down", tookMs };
   }
   if (own.some((line) => isRefusalBy(old, line))) {
     const isReport = (line: FeedLine): boolean =>

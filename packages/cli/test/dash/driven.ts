@@ -4,8 +4,11 @@ import { frameLines } from "../../src/dash/screens/frame.ts";
 import { addressOf, eventOf, SyntheticCluster } from "./synthetic.ts";
 
 /** A dashboard of five synthetic nodes, which receives every report that the test makes them send. */
-export function driven(options: Partial<DashboardOptions> = {}) {
-  const cluster = new SyntheticCluster(["n1", "n2", "n3", "n4", "n5"]);
+export function driven(
+  options: Partial<DashboardOptions> = {},
+  ids: string[] = ["n1", "n2", "n3", "n4", "n5"],
+) {
+  const cluster = new SyntheticCluster(ids);
   const commands: string[] = [];
   const done = Promise.resolve({ severity: "good", text: "done" } as const);
   const dashboard = new Dashboard({

@@ -80,12 +80,13 @@ test("dashboard: a freeze counts from the last heartbeat, and the old leader's r
   );
 });
 
-test("dashboard: a partition is told apart from followers that were away", () => {
+test("dashboard: a leader that lost its quorum is not said to be cut off, however soon it was replaced", () => {
   // A follower that was frozen may or may not count that time as silence.
   for (const [awayMs, silenceMs, line] of [
-    [0, 350, "n2  was cut off; n4 leads term 8 after 415 ms"],
-    [9935, 350, "n2  lost its majority; n4 leads term 8 after 10 s"],
-    [9935, 10_235, "n2  lost its majority; n4 leads term 8 after 10.3 s"],
+    [0, 350, "n2  lost quorum; n4 leads term 8 after 415 ms"],
+    [935, 350, "n2  lost quorum; n4 leads term 8 after 1 s"],
+    [9935, 350, "n2  lost quorum; n4 leads term 8 after 10 s"],
+    [9935, 10_235, "n2  lost quorum; n4 leads term 8 after 10.3 s"],
   ] as const) {
     const { cluster, report, preVote, elect, events } = watched();
     report("n2", "steppedDown", { term: 7, ledTerm: 7, reason: "quorumSilent" });
@@ -93,6 +94,43 @@ test("dashboard: a partition is told apart from followers that were away", () =>
     preVote("n4", "n2", "timerExpired", silenceMs);
     elect("n4", "n2");
     assert.deepEqual(events(), [line]);
+  }
+});
+
+test("dashboard: a leader that is cut off may step down after its successor has won", () => {
+  const { cluster, report, preVote, elect, events } = watched();
+  preVote("n4", "n2", "timerExpired", 350);
+  elect("n4", "n2");
+  cluster.pass(200);
+  report("n2", "steppedDown", { term: 7, ledTerm: 7, reason: "quorumSilent" });
+  assert.deepEqual(events(), ["n2  lost quorum; n4 leads term 8 after 415 ms"]);
+});
+
+test("dashboard: a winner that has just restarted names no cause, although a survivor saw the crash", () => {
+  const { report, elect, events } = watched();
+  report("n1", "peerRefused", { peer: "n2" });
+  report("n4", "started");
+  elect("n4", "n2");
+  assert.match(events().at(-1) ?? "", /^n4 +electionWon/u);
+});
+
+test("dashboard: with names of 11 characters and a term of three digits, the time fits in 80 columns", () => {
+  const [old, winner] = ["postgres-02", "postgres-03"];
+  const won = "leads term 123 with 2 of 3 votes (postgres-01 postgres-03), elected in 650 ms";
+  for (const [reason, line] of [
+    ["leaderFutile", /postgres-02 stopped committing; postgres-03, term 123, 650 ms/u],
+    ["timeoutNow", /postgres-02 handed over; postgres-03, term 123, 650 ms/u],
+    ["preVotesWon", /postgres-03 leads term 123, elected in 650 ms/u],
+  ] as const) {
+    const { cluster, press } = driven({}, ["postgres-01", old, winner]);
+    cluster.events(winner, [
+      eventOf(1, "follows", { kind: "leaderChanged", term: 122, details: { leaderId: old } }),
+      eventOf(2, "campaigns", { kind: "electionStarted", details: { reason }, monotonicMs: 0 }),
+      eventOf(3, won, { kind: "electionWon", term: 123, monotonicMs: 650 }),
+    ]);
+    const size = { columns: 80, rows: 24 };
+    const lines = frameLines(press(), size, { colours: "none", ascii: false });
+    assert.match(lines.join("\n"), line);
   }
 });
 
@@ -165,7 +203,7 @@ test("dashboard: in simulated elections that it learns of afterwards, every summ
       );
     }
   }
-  assert.ok(causes.has("handed over") && causes.has("was cut off"), [...causes].join());
+  assert.ok(causes.has("handed over") && causes.has("lost quorum"), [...causes].join());
   assert.ok(!causes.has("crashed"));
 });
 

@@ -20,7 +20,8 @@ function eventLine(line: FeedLine, columns: number, paint: Paint): string {
   const times = line.occurrenceCount > 1 ? ` ×${line.occurrenceCount}` : "";
   const subject = padOrTruncate(printable(line.subject ?? CLUSTER_SUBJECT), subjectColumns(line));
   const available = columns - 1 - time.length - 3 - widthOf(subject) - 1;
-  const text = truncate(printable(line.text) + times, Math.max(0, available));
+  const sentence = widthOf(line.text) > available ? (line.shortText ?? line.text) : line.text;
+  const text = truncate(printable(sentence) + times, Math.max(0, available));
   return ` ${paint.tone("dim", time)} ${paint.tone(severityTone(line.severity), glyph)} ${paint.tone("bold", subject)} ${text}`;
 }
 
