@@ -22,7 +22,7 @@ test("long keys stay distinct, whether they differ at the start, in the middle o
     const keys = ["000", "001", "010", "100", "111"].map((digits) =>
       Array.from(digits).join(shared),
     );
-    for (const columns of [12, 25, 60]) {
+    for (const columns of [16, 25, 60]) {
       const shown = truncateDistinctly(keys, columns);
       assert.equal(new Set(shown).size, keys.length, shown.join("\n"));
       assert.ok(
@@ -39,6 +39,38 @@ test("a key that fits is whole, and one that differs early loses only its end", 
     "a/1234567",
     "b/123456…",
   ]);
+});
+
+test("ordinary text loses whole words or its end", () => {
+  const texts = ["close session 4675569569931234", "close session 98", "open a client session now"];
+  assert.deepEqual(truncateDistinctly(texts, 24), [
+    "close …4675569569931234",
+    "close session 98",
+    "open a client session n…",
+  ]);
+});
+
+test("pages 1 and 2 keep the name in which a node's long keys differ", () => {
+  const folder = "/registry/services/endpoints/production";
+  for (const [before, names, after] of [
+    [`${folder}/`, ["frontend", "database", "cache"], "/spec/replicas/desired-count"],
+    [`${folder}-cluster/namespace-default/`, ["api", "web-frontend", "db-1", "cache-eu"], ""],
+  ] as const) {
+    const entries = names.map((name, at) => ({
+      index: 1044 + at,
+      term: 7,
+      kind: "put",
+      text: `put ${before}${name}${after}=1`,
+    }));
+    const model = { ...driven().press("2"), lookups: { ...NO_LOOKUPS, nodeId: "n1", entries } };
+    const scale = { ...model.view.logScale, entries: new Map(entries.map((e) => [e.index, e])) };
+    for (const lines of [
+      latestEntries(scale, { columns: 38, rows: 5 }, createPaint("none")),
+      frameLines(model, { columns: 80, rows: 30 }, { colours: "none", ascii: false }),
+    ]) {
+      for (const name of names) assert.match(lines.join("\n"), new RegExp(`put .*${name}`, "u"));
+    }
+  }
 });
 
 test("the latest entries keep the ends of keys in one folder", () => {

@@ -120,13 +120,9 @@ function transactionText({ compare, success }: Transaction): string {
   return `${compare.length === 0 ? "" : "txn: "}${operationsText(writes)}`;
 }
 
-/** A long key keeps its end too, because related keys often differ only there. */
+/** Whole if it can be, because only a reader that sees other keys knows which part tells it apart. */
 function keyPreview(key: Uint8Array): string {
-  const endBytes = PREVIEW_MAX_BYTES / 2;
-  if (key.length <= PREVIEW_MAX_BYTES + endBytes) return visibleStart(key, key.length);
-  const end = key.subarray(-endBytes);
-  const characterStart = end.findIndex((byte) => (byte & 0xc0) !== 0x80);
-  return preview(key) + preview(end.subarray(Math.max(0, characterStart)));
+  return visibleStart(key, TEXT_MAX_LENGTH);
 }
 
 function preview(bytes: Uint8Array): string {

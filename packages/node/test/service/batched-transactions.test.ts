@@ -177,7 +177,7 @@ test("batched transactions: a batch is split across log entries to limit the num
   assert.deepEqual(leader.sizes, [2, 2, 1]);
 });
 
-test("describeEntry: a transaction with one write reads as that write, with the end of its key", () => {
+test("describeEntry: a transaction with one write reads as that write, with its whole key", () => {
   const textOf = (...steps: Transaction["success"]): string => {
     const leader = new Leader();
     leader.write([txn(unconditional(...steps))]);
@@ -187,10 +187,9 @@ test("describeEntry: a transaction with one write reads as that write, with the 
   const write = (key: string) => put(bytes(key), bytes("1"));
   assert.equal(textOf(rangeAt("a", 0), write("a")), "put a=1");
   assert.equal(textOf(write("a"), write("b")), "txn: 2 operations: put a=1, put b=1");
-  assert.equal(
-    textOf(write(`${"é".repeat(30)}/07`)),
-    `put ${"é".repeat(20)}…${"é".repeat(8)}/07=1`,
-  );
+  const key = `${"é".repeat(100)}/07`;
+  assert.equal(textOf(write(key)), `put ${key}=1`);
+  assert.match(textOf(write("k".repeat(1000))), /^put k{230,236}…?$/u);
 });
 
 test("batched transactions: a transaction's writes are reported by both describeEntry and describeMissingWrite", () => {

@@ -97,30 +97,28 @@ export function truncate(text: string, columns: number): string {
   return columns <= 0 ? "" : `${prefixThatFits(text, columns - 1)}…`;
 }
 
+/** Splits `text` into words with their separators, and other characters. A long word is several. */
+function wordsOf(text: string): string[] {
+  const parts = text.split(/([\p{L}\p{N}][\p{L}\p{N}\p{M}]{0,9}[ -/:=_]?)/u);
+  return parts.flatMap((part, at) => (at % 2 === 1 ? part : graphemesOf(part)));
+}
+
 /**
- * Shortens each text to `columns`, and keeps the places where it first differs from each other
- * text. Keys in a list often share a long prefix, so cutting their ends would make them look alike.
+ * Shortens each text to `columns`. Keys in a list often share a long prefix, so shared words give
+ * way, from the left, until the words where it first differs from each other text are in sight.
  */
 export function truncateDistinctly(texts: readonly string[], columns: number): string[] {
-  const all = texts.map(graphemesOf);
-  return all.map((characters) => {
-    const text = characters.join("");
-    if (widthOf(text) <= columns) return text;
-    const differences = all.map((other) => characters.findIndex((one, at) => one !== other[at]));
-    const starts = [...new Set([0, ...differences])].filter((at) => at >= 0).sort((a, b) => a - b);
-    const parts = starts.map((start, at) => characters.slice(start, starts[at + 1]).join(""));
-    const widths = parts.map(widthOf);
-    // The longest parts give way first, and each keeps at least its first character.
-    let limit = columns;
-    while (limit > 2 && widths.reduce((sum, one) => sum + Math.min(one, limit), 0) > columns) {
-      limit -= 1;
+  const all = texts.map(wordsOf);
+  return all.map((words) => {
+    const kept = [0, ...all.map((other) => words.findIndex((word, at) => word !== other[at]))];
+    const last = Math.max(...kept);
+    const shown = [...words];
+    const fits = (): boolean =>
+      widthOf(shown.slice(0, last + 2).join("")) < columns || widthOf(shown.join("")) <= columns;
+    for (let at = 1; at < last && !fits(); at += 1) {
+      if (!kept.includes(at)) shown[at] = kept.includes(at - 1) ? "…" : "";
     }
-    const fitted = parts.map((part, at) => {
-      if (at === parts.length - 1) return part;
-      const head = prefixThatFits(part, Math.floor(limit / 2));
-      return head + truncateStart(part.slice(head.length), limit - widthOf(head));
-    });
-    return truncate(fitted.join(""), columns);
+    return truncate(shown.join(""), columns);
   });
 }
 
