@@ -107,7 +107,11 @@ function answerFromLink({ linkState, status, problem, via }: NodeLink): NodeAnsw
       return { kind: linkState };
     case "connecting":
     case "unreachable":
-    case "turnedAway":
-      return problem === null ? NO_REPLY_YET : { kind: "unreachable", detail: problem };
+    case "turnedAway": {
+      const isTurnedAway = linkState === "turnedAway" && status === null;
+      return problem === null
+        ? NO_REPLY_YET
+        : { kind: "unreachable", detail: problem, isTurnedAway };
+    }
   }
 }

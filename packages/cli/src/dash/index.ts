@@ -162,7 +162,10 @@ function exitMessage(cluster: ClusterState, { localActions, rewriteHint }: DashO
   const { rows } = selectView(cluster, cluster.lastTickAtMs);
   const running = rows.filter(
     ({ condition, localNode, status, isStale }) =>
-      condition !== "down" && (localNode !== null || (status !== null && !isStale)),
+      condition !== "down" &&
+      (localNode === null
+        ? localActions === null && status !== null && !isStale
+        : localNode.state !== "stopped"),
   );
   if (running.length === 0) return "";
   const stopHint = localActions === null ? "" : rewriteHint(" Stop them with: quorate down");

@@ -203,6 +203,12 @@ function failureMessage(
   }
 }
 
+/** The error to report if the target is a stopped local cluster, and other nodes use its ports. */
+export async function findOtherNodes(target: Target): Promise<CommandError | null> {
+  if (target.cluster === null) return null;
+  return otherNodesError(target, await observeCluster(target, DIAGNOSIS_TIMEOUT_MS));
+}
+
 /**
  * Explains a failed request: which nodes are missing, and how to bring them back. Queries the nodes
  * again, so that the explanation reflects their current state.
@@ -210,7 +216,7 @@ function failureMessage(
 export async function explainFailure(failedRequest: FailedRequest): Promise<CommandError> {
   const { error, target } = failedRequest;
   const denialError = explainDenial(error, target);
-  if (denialError !== null) return denialError;
+  if (denialError !== null) return findOtherNodes(target).then((other) => other ?? denialError);
   const reason = exitReasonOf(error, failedRequest.isWrite);
   if (isCausedByRequest(error)) {
     return new CommandError(reason, error.message, { try: remediesOf(error), cause: error });

@@ -151,6 +151,26 @@ describe("dash: on a terminal", () => {
     });
   }
 
+  it("with other nodes on a stopped cluster's ports, it shows none of their data, and quits silently", async (t) => {
+    let local: LocalNode[] = [];
+    const localActions = Object.assign(new ScriptedProcesses([]), {
+      list: () => Promise.resolve(local),
+    });
+    const { terminal, ended } = await start(t, {
+      options: { localActions },
+      prepare: (nodes) => {
+        const stopped = { clusterId: "another", state: "stopped", pid: null } as const;
+        local = nodes.map(({ id, address }) => ({ id, address, ...stopped }));
+      },
+    });
+    await terminal.shows(/OTHER NODES RUN HERE[^]*This cluster is stopped/u);
+    assert.doesNotMatch(terminal.lines().join("\n"), /Events|TERM/u);
+    terminal.press("q");
+    await ended;
+    await terminal.settled();
+    assert.doesNotMatch(terminal.lines().join("\n"), /keep running/u);
+  });
+
   it("Ctrl-C quits the dashboard with exit code 0", async (t) => {
     const { terminal, ended } = await start(t);
     await terminal.shows(/LEADER/u);

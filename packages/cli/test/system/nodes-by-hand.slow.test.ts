@@ -128,9 +128,9 @@ test(
   },
 );
 
-test("status, put and the dashboard point to a node that was started on a stopped cluster's port", async (context) => {
+async function startOnStoppedPort(context: TestContext, ...upFlags: string[]): Promise<void> {
   const quorate = await LocalQuorate.prepare(context);
-  await quorate.up("-n", "1");
+  await quorate.up("-n", "1", ...upFlags);
   await quorate.succeed("down");
   const advice = async (...args: string[]): Promise<string> => {
     const { stdout, stderr } = await quorate.fail(4, ...args);
@@ -148,22 +148,20 @@ test("status, put and the dashboard point to a node that was started on a stoppe
     join(quorate.stateHome, "hand"),
     "--cluster-id",
     "demo",
-    "--bootstrap",
+    "--auto-join",
     "--initial-cluster",
     `n1=${address}`,
   ];
   const node = killOnExit(spawn(process.execPath, [QUORATED, ...flags], { stdio: "ignore" }));
   const exited = once(node, "exit");
   try {
-    await until(
-      "the node",
-      async () => (await quorate.run(["put", "a", "1", "--endpoints", address])).code === 0,
-    );
-    const texts = [
-      await advice("status"),
-      await advice("put", "a", "2"),
-      await quorate.succeed("dash", "--once"),
-    ];
+    await until("the node", async () => /other nodes/u.test(await advice("status")));
+    const texts = [await advice("init"), await advice("put", "a", "2")];
+    await quorate.succeed("init", "--endpoints", address);
+    await quorate.succeed("put", "a", "1", "--endpoints", address);
+    const { stdout: frame } = await quorate.run(["dash", "--once"]);
+    assert.doesNotMatch(frame, /term|a=1/iu);
+    texts.push(await advice("status"), await advice("put", "a", "2"), frame);
     for (const text of texts) {
       assert.match(text, /other nodes run/iu);
       assert.ok(text.includes(`--endpoints ${address}`), text);
@@ -174,4 +172,9 @@ test("status, put and the dashboard point to a node that was started on a stoppe
     node.kill("SIGKILL");
     await exited;
   }
-});
+}
+
+for (const upFlags of [[], ["--secure"]]) {
+  test(`commands point to a node that was started on the port of a stopped ${upFlags[0] ?? "plain"} cluster`, (context) =>
+    startOnStoppedPort(context, ...upFlags));
+}

@@ -133,15 +133,20 @@ export function observeNode(
   };
 }
 
-/** The observation of a stopped local node on whose port another cluster replies; otherwise null. */
+/** The observation of a stopped local node on whose port another node replies, even with a denial; otherwise null. */
 function observeOtherNode(
   { id, address, localProcess }: QueriedNode,
   received: NodeAnswer,
 ): NodeObservation | null {
-  if (received.kind !== "answered" || localProcess?.pid !== null) return null;
-  const { clusterId } = received.status;
-  if (clusterId === (localProcess.clusterId ?? clusterId)) return null;
-  const detail = `a node of cluster ${clusterId} runs on its port: quorate status --endpoints ${address}`;
+  if (localProcess?.pid !== null) return null;
+  // A node that was restarted a moment ago can reply before its process is known.
+  const isOther =
+    received.kind === "answered"
+      ? received.status.clusterId !== (localProcess.clusterId ?? received.status.clusterId)
+      : received.kind === "unreachable" &&
+        (received.authError !== undefined || received.isTurnedAway === true);
+  if (!isOther) return null;
+  const detail = `another node runs on its port: quorate status --endpoints ${address}`;
   const answer = { kind: "unreachable", detail } as const;
   return { id, address, answer, localState: "down", dataLost: false, isPortTaken: true };
 }

@@ -1,7 +1,9 @@
 import { clientHello } from "@quorate/wire";
 import { initCluster, InitError, type InitOptions, type InitResult } from "@quorate/wire/founding";
 import { systemStack } from "@quorate/wire/net";
+import { findOtherNodes } from "../../target/request-failure.ts";
 import { resolveTarget } from "../../target/resolve-target.ts";
+import type { Target } from "../../cluster/target.ts";
 import { dialer } from "../../connection/connect.ts";
 import { jsonCount, type JsonValue } from "../../output/json.ts";
 import {
@@ -50,8 +52,8 @@ type InitSettings = Pick<InitOptions, "endpoints" | "members" | "timeoutMs" | "e
   readonly clusterId: string | null;
 };
 
-function resolveInitSettings(context: CommandContext): InitSettings {
-  const { endpoints, members, clusterId = null } = resolveTarget(context);
+function resolveInitSettings(context: CommandContext, target: Target): InitSettings {
+  const { endpoints, members, clusterId = null } = target;
   return {
     endpoints,
     members: members?.map(({ name, address }) => ({ id: name, address })),
@@ -136,7 +138,10 @@ export function addInitCommand({ program, runAction }: CommandLine): void {
     .addHelpText("after", EXAMPLES)
     .action((flags: PointInTimeFlags & { readonly from?: string }) =>
       runAction(async (context) => {
-        const settings = resolveInitSettings(context);
+        const target = resolveTarget(context);
+        const otherNodes = await findOtherNodes(target);
+        if (otherNodes !== null) throw otherNodes;
+        const settings = resolveInitSettings(context, target);
         const backup = await openBackupArgument(context, flags);
         await (backup === null
           ? init(context, settings)

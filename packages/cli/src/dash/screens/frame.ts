@@ -1,3 +1,4 @@
+import { otherNodesFlag } from "../../cluster/health/missing-nodes.ts";
 import { effectOfPartition } from "../controls/cluster-actions.ts";
 import { compactCount, paintedWidthOf, printable, timeOfDay, truncate } from "../text/format.ts";
 import type { NodeLink } from "../../dash-state/node-link.ts";
@@ -80,6 +81,9 @@ function screenLines(model: ScreenModel, size: ScreenSize, paint: Paint): readon
 function pageLines(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
   const { mode, page, scrollAnchor } = model.ui;
   if (mode === "help") return helpLines(size, paint, scrollAnchor ?? 0);
+  if (otherNodesFlag(model.view.report) !== null) {
+    return [noteLine("This cluster is stopped, and other nodes use its ports.", size.columns)];
+  }
   if (mode === "partition") return partitionEditor(model, size, paint);
   return (mode === "slow" ? slowMotionPage : PAGES[page])(model, size, paint);
 }
