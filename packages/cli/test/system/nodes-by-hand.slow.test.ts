@@ -38,7 +38,7 @@ async function follow(
   const lines = recipe
     .replaceAll(/:720(\d)/gu, (_, node: string) => `:${ports[Number(node) - 1]}`)
     .replaceAll("npx ", "")
-    .split("\n");
+    .split(/(?: &&)?\n */u);
   const commands = lines.filter((line) => /^quorate (?!dash)/u.test(line));
   const script = lines
     .filter((line) => !line.startsWith("quorate "))
