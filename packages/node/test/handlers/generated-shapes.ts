@@ -1,5 +1,5 @@
 import fc from "fast-check";
-import { KEYS, KINDS, SCALARS, type Shape } from "./shapes-machine.ts";
+import { countValues, KEYS, KINDS, SCALARS, type Shape } from "./shapes-machine.ts";
 
 const oneKeyOf = <Key extends string>(table: Record<Key, unknown>): fc.Arbitrary<Key> =>
   fc.constantFrom(...(Object.keys(table) as Key[]));
@@ -21,8 +21,10 @@ export function generateShapes(count: number, seed: number): Shape[] {
   const long = containersOf(scalars, [5, 9, 17, 33, 65, 129, 257, 513, 1025]);
   const nested = containersOf(fc.oneof(tiny, containersOf(tiny, [1, 2])), [1, 1, 2, 9]);
   const shapes = fc.oneof(oneKeyOf(SCALARS), tiny, tiny, long, long, nested, nested);
-  const samples = fc.sample(shapes, { numRuns: 2 * count, seed, unbiased: true });
-  return [...new Map(samples.map((shape) => [describeShape(shape), shape])).values()].slice(
+  const samples = fc.sample(shapes, { numRuns: 3 * count, seed, unbiased: true });
+  // An item that shrinks to a sliver takes minutes to fill a state with.
+  const quick = samples.filter((shape) => countValues(shape) <= 12 * countValues(shape, true));
+  return [...new Map(quick.map((shape) => [describeShape(shape), shape])).values()].slice(
     0,
     count,
   );

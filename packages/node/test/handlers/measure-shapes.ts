@@ -16,7 +16,8 @@ import { decodeOutcome } from "../../src/handlers/outcome.ts";
 import { StateJournal } from "../../src/handlers/state-journal.ts";
 import { countValues, defineShapes, type Shape } from "./shapes-machine.ts";
 
-const VALUES = 20_000;
+/** The heap varies by some 25 KB, which a state of this many values makes negligible. */
+const VALUES = 12_000;
 const BATCH = {
   kind: "command",
   image: null,
@@ -53,7 +54,7 @@ function usedBytes(): number {
 /** Returns the encoded size. */
 function fill(host: HandlerHost, empty: Uint8Array, shape: Shape): number {
   const journal = new StateJournal(empty);
-  const input = { shape, count: Math.max(60, Math.ceil(VALUES / countValues(shape))) };
+  const input = { shape, count: Math.max(30, Math.ceil(VALUES / countValues(shape, true))) };
   const calls = ["add", "finish"].map((name) => encodeTypedCall(name, input));
   for (const call of calls) {
     const result = host.run({ ...BATCH, calls: [call], commands: TERMS });

@@ -48,10 +48,11 @@ interface Container {
 /** `shared` is one object that all items refer to, and `cycle` the container that holds it. */
 export type Shape = keyof typeof SCALARS | "shared" | "cycle" | Container;
 
-/** About how many values an item has at its largest. */
-export function countValues(shape: Shape): number {
+/** About how many values an item has at its largest, or in the end. */
+export function countValues(shape: Shape, isFinished = false): number {
   if (typeof shape === "string") return 1;
-  return 1 + Math.max(shape.size, firstSize(shape)) * countValues(shape.item);
+  const size = Math.max(shape.size, isFinished ? 0 : firstSize(shape));
+  return 1 + size * countValues(shape.item, isFinished);
 }
 
 const firstSize = ({ size, history }: Container): number =>
