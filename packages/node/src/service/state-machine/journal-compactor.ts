@@ -13,7 +13,7 @@ const UNMERGED_MAX_MS = 10_000;
 const RESERVE_SHARE = 1 / 16;
 /** Near the limit a merge is always due, so one is followed by this multiple of its duration. */
 const REST_FACTOR = 4;
-const PAUSE_MS = 250;
+const REST_MIN_MS = 250;
 const PAUSE_AFTER_FAILURE_MS = 30_000;
 
 /**
@@ -77,7 +77,8 @@ export class JournalCompactor {
     const [{ end }, wasFull] = [journal, this.isFull];
     store.machine?.runner?.compact(journal.state, (image) => {
       if (this.#isStopped) return;
-      this.#restEndsAtMs = clock.nowMs() + REST_FACTOR * (clock.nowMs() - nowMs);
+      const endMs = clock.nowMs();
+      this.#restEndsAtMs = endMs + Math.max(REST_MIN_MS, REST_FACTOR * (endMs - nowMs));
       this.#hasFailed = image instanceof Error;
       if (image instanceof Error) {
         const text =
@@ -92,7 +93,7 @@ export class JournalCompactor {
           ? Math.min(this.#smallestFullBytes, sizeBytes)
           : Infinity;
       }
-      this.#pause = clock.after(this.#hasFailed ? PAUSE_AFTER_FAILURE_MS : PAUSE_MS, () => {
+      this.#pause = clock.after(this.#hasFailed ? PAUSE_AFTER_FAILURE_MS : 0, () => {
         this.#isBusy = false;
         this.check();
       });
