@@ -1,5 +1,5 @@
 import { checkDataKey, type LeanObject, notDataError, setOwn } from "@quorate/wire";
-import { type Keyed, type Patch, SEARCHES_PER_INDEX } from "./patches.ts";
+import type { Patch } from "./patches.ts";
 import { ProxyOverlay } from "./overlay.ts";
 
 interface KeyChanges {
@@ -12,8 +12,6 @@ interface KeyChanges {
 /** The overlay of anything with ordered keys. */
 abstract class KeyedOverlay extends ProxyOverlay<LeanObject> {
   protected changes: KeyChanges | null = null;
-  #searchCount = 0;
-  #index: Keyed | undefined;
 
   patches(): Patch[] {
     if (this.changes === null) return [];
@@ -37,7 +35,9 @@ abstract class KeyedOverlay extends ProxyOverlay<LeanObject> {
     const { changes } = this;
     if (changes?.added.has(key) === true) return changes.added.get(key);
     if (changes?.replaced.has(key) === true) return changes.replaced.get(key);
-    return this.#keeps(key) ? this.owner.view(this.#searchable().get(key), this, key) : undefined;
+    return this.#keeps(key)
+      ? this.owner.view(this.owner.index.of(this.base).get(key), this, key)
+      : undefined;
   }
 
   protected setKey(key: unknown, value: unknown): void {
@@ -58,15 +58,9 @@ abstract class KeyedOverlay extends ProxyOverlay<LeanObject> {
     return (this.changes ??= { removed: new Set(), replaced: new Map(), added: new Map() });
   }
 
-  #searchable(): Keyed {
-    const { base } = this;
-    if (base.table !== null || base.size <= SEARCHES_PER_INDEX) return base;
-    return ++this.#searchCount <= SEARCHES_PER_INDEX ? base : (this.#index ??= new Map(base));
-  }
-
   /** Whether the base has the key, and the call has not removed it. */
   #keeps(key: unknown): boolean {
-    return this.#searchable().has(key) && this.changes?.removed.has(key) !== true;
+    return this.owner.index.of(this.base).has(key) && this.changes?.removed.has(key) !== true;
   }
 }
 
@@ -109,7 +103,6 @@ type Methods = Record<string | symbol, unknown>;
 
 export class CollectionOverlay extends KeyedOverlay {
   #methods: Methods | undefined;
-  #baseAsSet: object | undefined;
   /**
    * The base's keys that any iteration has reached, and how many at the front are removed. Without
    * them, a loop that keeps evicting the first key would take quadratic time.
@@ -147,12 +140,7 @@ export class CollectionOverlay extends KeyedOverlay {
     if (!isSetMethod || typeof inherited !== "function") return inherited;
     // The remaining methods, such as `union`, change nothing, and need a real Set.
     return (other: unknown): unknown =>
-      inherited.call(
-        this.changes === null
-          ? (this.#baseAsSet ??= base.table ?? new Set(base.keys()))
-          : this.copy(),
-        other,
-      );
+      inherited.call(this.changes === null ? this.owner.index.nativeSet(base) : this.copy(), other);
   }
 
   protected write(key: string): void {

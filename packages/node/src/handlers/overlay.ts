@@ -2,9 +2,11 @@ import { inspect } from "node:util";
 import { LeanObject, notDataError } from "@quorate/wire";
 import type { Place } from "./effects.ts";
 import type { Patch } from "./patches.ts";
+import type { SlotIndex } from "./slot-index.ts";
 
 /** What an overlay needs from the call that it belongs to. */
 export interface OverlayOwner {
+  readonly index: SlotIndex;
   /** What the handler gets when it reads `value` at `key` of the parent's base. */
   view(value: unknown, parent: Place, key: unknown): unknown;
   /** @throws TypeError if the handler has returned. */

@@ -24,10 +24,7 @@ export function generateShapes(count: number, seed: number): Shape[] {
   const samples = fc.sample(shapes, { numRuns: 3 * count, seed, unbiased: true });
   // An item that shrinks to a sliver takes minutes to fill a state with.
   const quick = samples.filter((shape) => countValues(shape) <= 12 * countValues(shape, true));
-  return [...new Map(quick.map((shape) => [describeShape(shape), shape])).values()].slice(
-    0,
-    count,
-  );
+  return [...new Map(quick.map((shape) => [describeShape(shape), shape])).values()].slice(0, count);
 }
 
 export function describeShape(shape: Shape): string {
