@@ -16,7 +16,10 @@ export function describeEntry({ index, term, kind, data }: LogEntry): DescribedE
     index,
     term,
     kind: kindLabel,
-    text: startOfText(text, TEXT_MAX_LENGTH).toWellFormed(),
+    text: (text.length > TEXT_MAX_LENGTH
+      ? `${startOfText(text, TEXT_MAX_LENGTH - 1)}…`
+      : text
+    ).toWellFormed(),
   });
   if (kind === "noop") return describeAs("noop", `no-op: term ${term} begins`);
   if (kind === "configuration") {

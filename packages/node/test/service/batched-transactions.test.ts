@@ -189,7 +189,7 @@ test("describeEntry: a transaction with one write reads as that write, with its 
   assert.equal(textOf(write("a"), write("b")), "txn: 2 operations: put a=1, put b=1");
   const key = `${"é".repeat(100)}/07`;
   assert.equal(textOf(write(key)), `put ${key}=1`);
-  assert.match(textOf(write("k".repeat(1000))), /^put k{230,236}…?$/u);
+  assert.match(textOf(write("k".repeat(1000))), /^put k{235}…$/u);
 });
 
 test("batched transactions: a transaction's writes are reported by both describeEntry and describeMissingWrite", () => {

@@ -36,8 +36,6 @@ function openStream(client: QuorateClient, address: string): Promise<void> {
  */
 export async function requireMonitorPermission(target: Target, command: string): Promise<void> {
   if (target.cluster?.keyPath === null && target.credentialsSource === undefined) return;
-  // If a local cluster is stopped, only other nodes can deny access, which the command reports.
-  if (target.cluster?.nodes().every(({ pid }) => pid === null) === true) return;
   const { endpoints } = target;
   await using client = connect({ endpoints, timeoutMs: CONNECT_TIMEOUT_MS });
   const failures = await Promise.any(endpoints.map((address) => openStream(client, address))).then(
