@@ -107,11 +107,7 @@ function answerFromLink({ linkState, status, problem, via }: NodeLink): NodeAnsw
       return { kind: linkState };
     case "connecting":
     case "unreachable":
-    case "turnedAway": {
-      const isTurnedAway = linkState === "turnedAway" && status === null;
-      return problem === null
-        ? NO_REPLY_YET
-        : { kind: "unreachable", detail: problem, isTurnedAway };
-    }
+    case "turnedAway":
+      return problem === null ? NO_REPLY_YET : { kind: "unreachable", detail: problem };
   }
 }

@@ -159,7 +159,8 @@ async function startOnStoppedPort(context: TestContext, ...upFlags: string[]): P
     const texts = [await advice("init"), await advice("put", "a", "2")];
     await quorate.succeed("init", "--endpoints", address);
     await quorate.succeed("put", "a", "1", "--endpoints", address);
-    const { stdout: frame } = await quorate.run(["dash", "--once"]);
+    const dash = await quorate.run(["dash", "--once"]);
+    const frame = dash.stdout + dash.stderr;
     assert.doesNotMatch(frame, /term|a=1/iu);
     texts.push(await advice("status"), await advice("put", "a", "2"), frame);
     for (const text of texts) {
@@ -178,3 +179,28 @@ for (const upFlags of [[], ["--secure"]]) {
   test(`commands point to a node that was started on the port of a stopped ${upFlags[0] ?? "plain"} cluster`, (context) =>
     startOnStoppedPort(context, ...upFlags));
 }
+
+test("a secure cluster's own node, started by hand, still rejects a wrong password as such", async (context) => {
+  const quorate = await LocalQuorate.prepare(context);
+  await quorate.up("-n", "1", "--secure");
+  const pid = /"pid":\s*(\d+)/u.exec(await quorate.succeed("ps", "--output", "json"))?.[1];
+  const command = execFileSync("ps", ["-ww", "-o", "args=", "-p", String(pid)], {
+    encoding: "utf8",
+  });
+  const words = command.trim().split(" ");
+  const flags = words.slice(words.findIndex((word) => /quorated/u.test(word)) + 1);
+  await quorate.succeed("down");
+  const restartFlags = flags.filter((flag) => flag !== "--bootstrap");
+  const node = killOnExit(
+    spawn(process.execPath, [QUORATED, ...restartFlags], { stdio: "ignore" }),
+  );
+  const exited = once(node, "exit");
+  try {
+    await until("the node", async () => (await quorate.run(["put", "a", "1"])).code === 0);
+    const { stderr } = await quorate.fail(10, "put", "a", "2", "--user", "nobody:wrong");
+    assert.doesNotMatch(stderr, /other nodes/u);
+  } finally {
+    node.kill("SIGKILL");
+    await exited;
+  }
+});

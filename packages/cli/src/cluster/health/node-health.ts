@@ -30,8 +30,6 @@ export type NodeAnswer =
        * node's certificate could not be verified.
        */
       readonly authError?: RequestError;
-      /** The node has rejected the dashboard from the start, so not because it is stopping. */
-      readonly isTurnedAway?: boolean;
     };
 
 /** A node's reply and, for a local node, the state of its process. */

@@ -52,6 +52,12 @@ function accessDenialIn(error: unknown): RequestError | null {
   return new RequestError(code, "notApplied", { message: error.message, cause: error });
 }
 
+/** Whether only one side uses TLS. Any other denial may come from the cluster's own nodes. */
+function differsInTls(denial: RequestError | undefined): boolean {
+  const failure = connectionErrorIn(denial)?.tlsFailure;
+  return failure === "serverIsPlaintext" || failure === "tlsRequired";
+}
+
 /** Whether something accepted the connection, and then closed it or stayed silent. */
 export function wasConnectionAccepted(error: RequestError): boolean {
   const kind = connectionErrorIn(error)?.kind;
@@ -133,7 +139,7 @@ export function observeNode(
   };
 }
 
-/** The observation of a stopped local node on whose port another node replies, even with a denial; otherwise null. */
+/** The observation of a stopped local node on whose port another cluster's node replies; otherwise null. */
 function observeOtherNode(
   { id, address, localProcess }: QueriedNode,
   received: NodeAnswer,
@@ -143,8 +149,7 @@ function observeOtherNode(
   const isOther =
     received.kind === "answered"
       ? received.status.clusterId !== (localProcess.clusterId ?? received.status.clusterId)
-      : received.kind === "unreachable" &&
-        (received.authError !== undefined || received.isTurnedAway === true);
+      : received.kind === "unreachable" && differsInTls(received.authError);
   if (!isOther) return null;
   const detail = `another node runs on its port: quorate status --endpoints ${address}`;
   const answer = { kind: "unreachable", detail } as const;

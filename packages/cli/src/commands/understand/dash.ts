@@ -20,6 +20,7 @@ import type { LocalCluster, LocalNodeReport } from "../../local-cluster/local-cl
 import { readStartProgress } from "../../local-cluster/processes/start-progress.ts";
 import { loadReplay } from "../../recording/load-replay.ts";
 import { requireMonitorPermission } from "../../cluster/observation/require-monitor.ts";
+import { findOtherNodes } from "../../target/request-failure.ts";
 import { resolveTarget } from "../../target/resolve-target.ts";
 import { dashDefaults } from "./dash-defaults.ts";
 import { checkOutputPaths } from "./recording-run.ts";
@@ -184,7 +185,9 @@ async function optionsForLiveCluster(
   base: DashOptions,
 ): Promise<DashOptions> {
   const target = resolveTarget(context);
-  await requireMonitorPermission(target, "dash");
+  await requireMonitorPermission(target, "dash").catch(async (denial: unknown) => {
+    throw (await findOtherNodes(target)) ?? denial;
+  });
   const { cluster } = target;
   const showsGreeting = cluster !== null && !base.once && !base.readOnly && base.stdin.isTTY;
   return {
