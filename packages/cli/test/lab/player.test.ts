@@ -236,7 +236,7 @@ test("Raft demo: a large terminal shows Figure 2's arguments, state, rule and re
     for (const expected of [
       /candidateId=n1 lastLogIndex=2 lastLogTerm=2.*currentTerm=3.*2\. Grant.*voteGranted=true/su,
       /prevLogIndex=2 prevLogTerm=3.*2\. Refuse, because entry 2 has term 2.*success=false/su,
-      /nextIndex=\d.*lower nextIndex\[n\d\] to 2/su,
+      /nextIndex=\d.*Skip n\d's conflicting entries of term \d: lower nextIndex\[n\d\] to 2/su,
       /leaderCommit=\d.*3\. Entry 2 conflicts.*success=true \(sent once/su,
       /does NOT check/u,
     ]) {

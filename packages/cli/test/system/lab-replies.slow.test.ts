@@ -58,9 +58,10 @@ test("lab: figure-7 shows a repeated AppendEntries, and says where Quorate diffe
     steps.map(({ sentence }) => sentence).join(),
     /nextIndex jumps back.*three ways.*skips a whole term.*advances nextIndex.*stores commitIndex/u,
   );
+  // Which follower's rejection a step shows depends on the order of the replies.
   assert.match(
     steps.map(({ exchange }) => exchange?.rows).join(),
-    /Skip n7's conflicting entries of term 2: lower nextIndex\[n7\] to 4/u,
+    /(?:log ends at|conflicting entries of term) \d+: lower nextIndex/u,
   );
 });
 
