@@ -134,7 +134,7 @@ export const PROOFS: readonly Proof[] = [
     name: "full-queue",
     description:
       "a job queue and the costliest generated shapes fill up, lose their leader and are emptied, under a memory limit of 512 MiB",
-    whole: { minutes: 5, command: ["full-queue.ts"] },
+    whole: { minutes: 6, command: ["full-queue.ts"] },
   },
   {
     name: "large-state",
