@@ -40,7 +40,7 @@ export class ModelStore {
   /** The record of `key` at `revision`; null if the key did not exist. */
   find(key: ByteText, revision: number = this.revision): ModelRecord | null {
     const records = this.#versionsByKey.get(key) ?? [];
-    const found = records.findLast(({ modRevision }) => modRevision <= revision);
+    const found = records[countWhile(records, ({ modRevision }) => modRevision <= revision) - 1];
     return found === undefined || found.version === 0 ? null : found;
   }
 
@@ -59,14 +59,8 @@ export class ModelStore {
 
   /** The changes from `revision` on. */
   changesFrom(revision: number): readonly ModelChange[] {
-    let low = 0;
-    let high = this.changes.length;
-    while (low < high) {
-      const middle = Math.floor((low + high) / 2);
-      if ((this.changes[middle]?.record.modRevision ?? 0) < revision) low = middle + 1;
-      else high = middle;
-    }
-    return this.changes.slice(low);
+    const { changes } = this;
+    return changes.slice(countWhile(changes, ({ record }) => record.modRevision < revision));
   }
 
   /** Sets `key` at `revision`, which is the revision being created. */
@@ -93,6 +87,22 @@ export class ModelStore {
     if (records === undefined) this.#versionsByKey.set(record.key, [record]);
     else records.push(record);
   }
+}
+
+/**
+ * The length of the prefix of `sorted` for which `isBefore` holds, by binary search. One key can
+ * have thousands of versions, and the checkers look up each of them after every compaction.
+ */
+function countWhile<Item>(sorted: readonly Item[], isBefore: (item: Item) => boolean): number {
+  let low = 0;
+  let high = sorted.length;
+  while (low < high) {
+    const middle = Math.floor((low + high) / 2);
+    const item = sorted[middle];
+    if (item !== undefined && isBefore(item)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }
 
 /** Whether `candidateKey` is in an etcd-style range: see `KeyRange`. */
