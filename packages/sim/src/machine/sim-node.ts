@@ -20,6 +20,7 @@ import type {
   ChangeOutcome,
   ProposalOutcome,
   ReadOutcome,
+  SnapshotStatus,
   TransferOutcome,
 } from "@quorate/node/internal/driver/driver-outcomes";
 import { StorageError } from "@quorate/node/internal/storage/failures/storage-error";
@@ -473,9 +474,8 @@ export class SimNode {
     return true;
   }
 
-  /** The bytes stored so far of the snapshot that the node is receiving. */
-  receivedSnapshotBytes(): number {
-    return this.#runningMember?.driver.snapshotStatus().receiving?.bytes ?? 0;
+  receivingSnapshot(): SnapshotStatus["receiving"] {
+    return this.#runningMember?.driver.snapshotStatus().receiving ?? null;
   }
 
   /** Whether the node is writing a snapshot. */
