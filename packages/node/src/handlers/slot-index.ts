@@ -1,31 +1,38 @@
 import type { LeanObject } from "@quorate/wire";
 import { type Keyed, SEARCHES_PER_INDEX } from "./patches.ts";
 
-/**
- * A call's native copy of the long lean object that it keeps searching. There is only one, because
- * a call that scans the state would otherwise need the memory that lean objects save.
- */
+/** Enough for a loop over a few objects. With many, a scan would need the memory that lean objects save. */
+const INDEXES_MAX = 4;
+
+interface Index {
+  readonly base: LeanObject;
+  searchCount: number;
+  map?: Map<unknown, unknown>;
+  set?: Set<unknown>;
+}
+
+/** A call's native copies of the long lean objects that it keeps searching. */
 export class SlotIndex {
-  #base: LeanObject | null = null;
-  #searchCount = 0;
-  #map: Map<unknown, unknown> | undefined;
-  #set: Set<unknown> | undefined;
+  /** Oldest first. */
+  readonly #indexes: Index[] = [];
 
   /** What to search in place of `base`. */
   of(base: LeanObject): Keyed {
     if (base.table !== null || base.size <= SEARCHES_PER_INDEX) return base;
-    this.#turnTo(base);
-    return ++this.#searchCount <= SEARCHES_PER_INDEX ? base : (this.#map ??= new Map(base));
+    const index = this.#indexOf(base);
+    return ++index.searchCount <= SEARCHES_PER_INDEX ? base : (index.map ??= new Map(base));
   }
 
   nativeSet(base: LeanObject): object {
-    if (base.table !== null) return base.table;
-    this.#turnTo(base);
-    return (this.#set ??= new Set(base.keys()));
+    return base.table ?? (this.#indexOf(base).set ??= new Set(base.keys()));
   }
 
-  #turnTo(base: LeanObject): void {
-    if (this.#base === base) return;
-    [this.#base, this.#searchCount, this.#map, this.#set] = [base, 0, undefined, undefined];
+  #indexOf(base: LeanObject): Index {
+    let index = this.#indexes.find((one) => one.base === base);
+    if (index === undefined) {
+      index = { base, searchCount: 0 };
+      if (this.#indexes.push(index) > INDEXES_MAX) this.#indexes.shift();
+    }
+    return index;
   }
 }

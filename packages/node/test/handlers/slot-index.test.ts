@@ -7,7 +7,7 @@ import { SlotIndex } from "../../src/handlers/slot-index.ts";
 const leanSet = (size: number) =>
   unpackData(packData(new Set(Array.from({ length: size }).keys())), LEAN) as LeanObject;
 
-test("a call indexes a long object that it keeps searching, and holds only one index", () => {
+test("a call indexes a long object that it keeps searching, and holds at most four indexes", () => {
   const [index, short, first, second] = [new SlotIndex(), leanSet(3), leanSet(500), leanSet(400)];
   const search = (base: LeanObject, count: number) =>
     Array.from({ length: count }, () => index.of(base)).at(-1);
@@ -19,5 +19,8 @@ test("a call indexes a long object that it keeps searching, and holds only one i
   assert.equal(index.nativeSet(first), index.nativeSet(first));
   assert.equal(search(second, 100)?.size, 400);
   assert.deepEqual(index.nativeSet(second), new Set(second.keys()));
+  for (const size of [100, 200]) search(leanSet(size), 1);
+  assert.equal(search(first, 1), indexed);
+  search(leanSet(300), 1);
   assert.equal(search(first, 1), first);
 });
