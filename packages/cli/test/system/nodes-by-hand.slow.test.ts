@@ -180,6 +180,20 @@ for (const upFlags of [[], ["--secure"]]) {
     startOnStoppedPort(context, ...upFlags));
 }
 
+test("the dashboard points to a secure node on the port of a stopped plain cluster", async (context) => {
+  const [plain, secure] = [
+    await LocalQuorate.prepare(context),
+    await LocalQuorate.prepare(context),
+  ];
+  await plain.up("-n", "1");
+  await plain.succeed("down");
+  assert.match((await plain.run(["dash", "--once"])).stdout, /n1 is down/u);
+  await secure.succeed("up", "-n", "1", "--secure", "--base-port", String(plain.basePort));
+  const { stderr } = await plain.fail(4, "dash", "--once");
+  assert.match(stderr, /other nodes run/iu);
+  assert.ok(stderr.includes(`--endpoints 127.0.0.1:${plain.basePort}`), stderr);
+});
+
 test("a secure cluster's own node, started by hand, still rejects a wrong password as such", async (context) => {
   const quorate = await LocalQuorate.prepare(context);
   await quorate.up("-n", "1", "--secure");

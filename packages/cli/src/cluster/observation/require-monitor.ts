@@ -35,7 +35,6 @@ function openStream(client: QuorateClient, address: string): Promise<void> {
  * access.
  */
 export async function requireMonitorPermission(target: Target, command: string): Promise<void> {
-  if (target.cluster?.keyPath === null && target.credentialsSource === undefined) return;
   const { endpoints } = target;
   await using client = connect({ endpoints, timeoutMs: CONNECT_TIMEOUT_MS });
   const failures = await Promise.any(endpoints.map((address) => openStream(client, address))).then(
