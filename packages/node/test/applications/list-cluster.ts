@@ -34,6 +34,10 @@ function defineList({ logsCalls = false, suffix = "" }: Module) {
       Reflect.deleteProperty(state, "held");
       state.items.push("x".repeat(sizeBytes));
     })
+    .command("rewrite", Number, ({ items }, sizeBytes) => {
+      items[0] = (items[0]?.[0] === "x" ? "y" : "x").repeat(sizeBytes);
+    })
+    .command("release", (state) => void Reflect.deleteProperty(state, "held"))
     .command("echo", String, (_state, text) => text)
     .command("slow", ({ items }) => items.push("slow"))
     .command("endless", ({ items }) => items.push("endless"))

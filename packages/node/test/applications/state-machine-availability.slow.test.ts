@@ -136,7 +136,7 @@ test("a full state stops growing by objects that only seem to be removed, and ca
   await grow();
 });
 
-test("a merge that has failed is repeated after 30 s, however small its effects", async (scene) => {
+test("a merge that has failed is repeated soon, however small its effects", async (scene) => {
   const cluster = new ListCluster(scene);
   await scene.start(cluster);
   for (let round = 0; round < 6; round++) await cluster.apply("fill", 900_000);
@@ -150,7 +150,7 @@ test("a merge that has failed is repeated after 30 s, however small its effects"
   await cluster.apply("add", "a");
   assert.ok(await scene.runUntil(() => hasFailed, 70_000));
   await assert.rejects(cluster.apply("add", "b"), /it would grow the state/u);
-  await scene.runFor(31_000);
+  await scene.runFor(1000);
   await cluster.apply("add", "b");
 });
 

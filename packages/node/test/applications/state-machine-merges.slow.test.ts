@@ -17,10 +17,12 @@ async function start(scene: Scene, sizeBytes: number) {
   await scene.runFor(60_000);
   const runner = cluster.leader?.servingNode?.assembly.store.machine?.runner ?? assert.fail();
   const compact = runner.compact.bind(runner);
-  const merges = { count: 0, durationMs: MERGE_MS };
+  const merges = { count: 0, durationMs: MERGE_MS, fails: false };
   runner.compact = (state, done) => {
     merges.count += 1;
-    scene.after(merges.durationMs, () => compact(state, done));
+    scene.after(merges.durationMs, () =>
+      merges.fails ? done(new Error("EMFILE")) : compact(state, done),
+    );
   };
   /** Whether the command ends in much less time than a merge takes. */
   const isQuick = async (name: string, input?: unknown): Promise<boolean> => {
@@ -88,5 +90,39 @@ test("a merge that took very long does not delay the next beyond the usual time"
   merges.durationMs = 0;
   await cluster.apply("drop");
   await scene.runFor(102_000);
+  await cluster.apply("fill", 1);
+});
+
+test("allowWhenFull: objects that only seem removed refill the reserve for a while, but not for ever", async (scene) => {
+  const { cluster, merges } = await start(scene, 4_200_000);
+  merges.durationMs = 100;
+  let sizeBytes = 4_200_000;
+  await assert.rejects(async () => {
+    for (; sizeBytes < 3 * LIMIT_BYTES; sizeBytes += 200_000) {
+      await cluster.apply("hold");
+      await cluster.apply("release");
+      await cluster.apply("claim", 200_000);
+    }
+  }, /allowWhenFull has no reserve until it shrinks/u);
+  assert.ok(sizeBytes > 1.75 * LIMIT_BYTES && sizeBytes < 2.5 * LIMIT_BYTES, `${sizeBytes}`);
+  await cluster.apply("echo", "still served");
+  for (let n = 0; n < 10; n++) await cluster.apply("drop");
+  await scene.runFor(5000);
+  await cluster.apply("claim", 200_000);
+});
+
+test("while merges fail, commands run until their backlog is full, and go on once a merge succeeds", async (scene) => {
+  const { cluster, merges, isQuick } = await start(scene, 3_900_000);
+  merges.durationMs = 10;
+  await cluster.apply("rewrite", 1_950_000);
+  await scene.runFor(5000);
+  merges.fails = true;
+  scene.after(20_000, () => (merges.fails = false));
+  assert.ok(await isQuick("rewrite", 500_000));
+  await scene.runFor(1000);
+  assert.ok(await isQuick("rewrite", 500_000));
+  assert.ok(await isQuick("rewrite", 500_000));
+  assert.equal(await isQuick("rewrite", 500_000), false);
+  assert.equal(merges.fails, false);
   await cluster.apply("fill", 1);
 });

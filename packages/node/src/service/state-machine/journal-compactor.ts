@@ -11,10 +11,11 @@ const OVERSHOOT_SHARE = 1 / 4;
 const UNMERGED_MAX_MS = 10_000;
 /** The reserve for commands with `allowWhenFull`, as a share of the state's limit. */
 const RESERVE_SHARE = 1 / 16;
+/** A full state can grow by two margins before a merge shows it. One more closes the reserve. */
+const RESERVE_CLOSES_AT_MARGINS = 3;
 /** Near the limit a merge is always due, so one is followed by this multiple of its duration. */
 const REST_FACTOR = 4;
 const REST_MIN_MS = 250;
-const PAUSE_AFTER_FAILURE_MS = 30_000;
 
 /**
  * Merges a journal's effects into its image once they are as large, so that memory stays in
@@ -43,20 +44,21 @@ export class JournalCompactor {
     return this.#hasFailed || this.#roomBytes <= 0;
   }
 
+  /** 0 once a full state has kept growing, because objects that only seem removed refill it. */
   get reserveBytes(): number {
-    return Math.floor(this.#limitBytes * RESERVE_SHARE);
+    const closesAtBytes = RESERVE_CLOSES_AT_MARGINS * this.#marginBytes(this.#smallestFullBytes);
+    return this.#grownBytes > closesAtBytes ? 0 : Math.floor(this.#limitBytes * RESERVE_SHARE);
   }
 
   /** Whether a full state has grown by more than the reserve can explain. */
   get isOvergrown(): boolean {
-    const imageBytes = this.#node.store.machine?.journal?.imageBytes ?? 0;
-    return imageBytes > this.#smallestFullBytes + 2 * this.reserveBytes;
+    return this.#grownBytes > 2 * this.reserveBytes;
   }
 
   /** Whether commands must wait, because their effects outpace compaction. */
   get isBehind(): boolean {
     const journal = this.#node.store.machine?.journal ?? null;
-    if (journal === null || !this.#isBusy || this.#hasFailed) return false;
+    if (journal === null || !this.#isBusy) return false;
     return journal.effectsBytes > this.#backlogMaxBytes(journal.imageBytes);
   }
 
@@ -77,13 +79,14 @@ export class JournalCompactor {
     const [{ end }, wasFull] = [journal, this.isFull];
     store.machine?.runner?.compact(journal.state, (image) => {
       if (this.#isStopped) return;
-      const endMs = clock.nowMs();
-      this.#restEndsAtMs = endMs + Math.max(REST_MIN_MS, REST_FACTOR * (endMs - nowMs));
+      const restMs = Math.max(REST_MIN_MS, REST_FACTOR * (clock.nowMs() - nowMs));
+      this.#restEndsAtMs = clock.nowMs() + restMs;
+      const hadFailed = this.#hasFailed;
       this.#hasFailed = image instanceof Error;
       if (image instanceof Error) {
         const text =
-          "the state machine's state cannot be compacted, and so must not grow: raise the node's memory limit";
-        log.warn({ err: image, code: "application" }, text);
+          "the state machine's state cannot be compacted, and must not grow until a retry succeeds: if memory is short, raise the node's memory limit";
+        if (!hadFailed) log.warn({ err: image, code: "application" }, text);
       } else {
         journal.replaceImage(image, end);
         this.#upToDateAtMs = nowMs;
@@ -93,7 +96,7 @@ export class JournalCompactor {
           ? Math.min(this.#smallestFullBytes, sizeBytes)
           : Infinity;
       }
-      this.#pause = clock.after(this.#hasFailed ? PAUSE_AFTER_FAILURE_MS : 0, () => {
+      this.#pause = clock.after(this.#hasFailed ? restMs : 0, () => {
         this.#isBusy = false;
         this.check();
       });
@@ -106,13 +109,19 @@ export class JournalCompactor {
   }
 
   #backlogMaxBytes(imageBytes: number): number {
-    const marginBytes = Math.max(
-      BACKLOG_MIN_BYTES,
-      OVERSHOOT_SHARE * Math.max(this.#limitBytes, imageBytes),
-    );
+    const marginBytes = this.#marginBytes(imageBytes);
     // A full state's backlog is limited too, because it can grow by objects that only seem removed.
     const roomBytes = Math.max(this.#roomBytes, -marginBytes / 2);
     return Math.min(2 * Math.max(EFFECTS_MIN_BYTES, imageBytes), roomBytes) + marginBytes;
+  }
+
+  #marginBytes(imageBytes: number): number {
+    return Math.max(BACKLOG_MIN_BYTES, OVERSHOOT_SHARE * Math.max(this.#limitBytes, imageBytes));
+  }
+
+  /** By how much the state has grown while it was full. */
+  get #grownBytes(): number {
+    return (this.#node.store.machine?.journal?.imageBytes ?? 0) - this.#smallestFullBytes;
   }
 
   get #limitBytes(): number {
