@@ -106,6 +106,18 @@ test("dashboard: a leader that is cut off may step down after its successor has 
   assert.deepEqual(events(), ["n2  lost quorum; n4 leads term 8 after 415 ms"]);
 });
 
+test("dashboard: a leader that steps down for another reason keeps the line that gives it", () => {
+  const { cluster, report, preVote, elect, events } = watched();
+  report("n2", "steppedDown", { term: 7, ledTerm: 7, reason: "diskStalled" });
+  cluster.pass(935);
+  preVote("n4", "n2", "timerExpired", 350);
+  elect("n4", "n2");
+  assert.match(
+    events().join("\n"),
+    /^n2 +steppedDown \d+\nn2 +stepped down; n4 leads term 8 after 1 s$/u,
+  );
+});
+
 test("dashboard: a winner that has just restarted names no cause, although a survivor saw the crash", () => {
   const { report, elect, events } = watched();
   report("n1", "peerRefused", { peer: "n2" });
