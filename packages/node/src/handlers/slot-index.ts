@@ -24,7 +24,10 @@ export class SlotIndex {
   }
 
   nativeSet(base: LeanObject): object {
-    return base.table ?? (this.#indexOf(base).set ??= new Set(base.keys()));
+    if (base.table !== null) return base.table;
+    // A short Set is quick to copy, and must not displace a long one.
+    if (base.size <= SEARCHES_PER_INDEX) return new Set(base.keys());
+    return (this.#indexOf(base).set ??= new Set(base.keys()));
   }
 
   #indexOf(base: LeanObject): Index {

@@ -20,6 +20,7 @@ test("a call indexes a long object that it keeps searching, and holds at most fo
   assert.equal(search(second, 100)?.size, 400);
   assert.deepEqual(index.nativeSet(second), new Set(second.keys()));
   for (const size of [100, 200]) search(leanSet(size), 1);
+  assert.deepEqual(index.nativeSet(short), new Set([0, 1, 2]));
   assert.equal(search(first, 1), indexed);
   search(leanSet(300), 1);
   assert.equal(search(first, 1), first);
