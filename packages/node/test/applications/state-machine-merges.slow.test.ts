@@ -96,19 +96,21 @@ test("a merge that took very long does not delay the next beyond the usual time"
 test("allowWhenFull: objects that only seem removed refill the reserve for a while, but not for ever", async (scene) => {
   const { cluster, merges } = await start(scene, 4_200_000);
   merges.durationMs = 100;
+  const grow = async (): Promise<void> => {
+    await cluster.apply("hold");
+    await cluster.apply("release");
+    await cluster.apply("claim", 200_000);
+  };
   let sizeBytes = 4_200_000;
   await assert.rejects(async () => {
-    for (; sizeBytes < 3 * LIMIT_BYTES; sizeBytes += 200_000) {
-      await cluster.apply("hold");
-      await cluster.apply("release");
-      await cluster.apply("claim", 200_000);
-    }
-  }, /allowWhenFull has no reserve until it shrinks/u);
+    for (; sizeBytes < 3 * LIMIT_BYTES; sizeBytes += 200_000) await grow();
+  }, /the reserve for allowWhenFull has \d+ of 250000 left/u);
   assert.ok(sizeBytes > 1.75 * LIMIT_BYTES && sizeBytes < 2.5 * LIMIT_BYTES, `${sizeBytes}`);
-  await cluster.apply("echo", "still served");
+  // It can still be emptied by commands that claim little.
+  await cluster.apply("claim", 1000);
   for (let n = 0; n < 10; n++) await cluster.apply("drop");
   await scene.runFor(5000);
-  await cluster.apply("claim", 200_000);
+  for (let n = 0; n < 2; n++) await grow();
 });
 
 test("while merges fail, commands run until their backlog is full, and go on once a merge succeeds", async (scene) => {

@@ -241,6 +241,7 @@ export class CommandEvaluator {
       isFull: this.#compactor.isFull,
       reserveBytes: this.#compactor.reserveBytes,
       isOvergrown: this.#compactor.isOvergrown,
+      isFarOvergrown: this.#compactor.isFarOvergrown,
     };
     const calls = commands.map(({ call }) => call);
     this.#copy.run({ calls, commands: terms }, (result) => {

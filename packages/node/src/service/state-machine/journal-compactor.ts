@@ -11,8 +11,8 @@ const OVERSHOOT_SHARE = 1 / 4;
 const UNMERGED_MAX_MS = 10_000;
 /** The reserve for commands with `allowWhenFull`, as a share of the state's limit. */
 const RESERVE_SHARE = 1 / 16;
-/** A full state can grow by two margins before a merge shows it. One more closes the reserve. */
-const RESERVE_CLOSES_AT_MARGINS = 3;
+/** More than the two margins by which a full state can grow before a merge shows it. */
+const FAR_OVERGROWN_MARGINS = 3;
 /** Near the limit a merge is always due, so one is followed by this multiple of its duration. */
 const REST_FACTOR = 4;
 const REST_MIN_MS = 250;
@@ -44,15 +44,18 @@ export class JournalCompactor {
     return this.#hasFailed || this.#roomBytes <= 0;
   }
 
-  /** 0 once a full state has kept growing, because objects that only seem removed refill it. */
   get reserveBytes(): number {
-    const closesAtBytes = RESERVE_CLOSES_AT_MARGINS * this.#marginBytes(this.#smallestFullBytes);
-    return this.#grownBytes > closesAtBytes ? 0 : Math.floor(this.#limitBytes * RESERVE_SHARE);
+    return Math.floor(this.#limitBytes * RESERVE_SHARE);
   }
 
   /** Whether a full state has grown by more than the reserve can explain. */
   get isOvergrown(): boolean {
     return this.#grownBytes > 2 * this.reserveBytes;
+  }
+
+  /** Whether it has kept growing, because objects that only seem removed refill the reserve. */
+  get isFarOvergrown(): boolean {
+    return this.#grownBytes > FAR_OVERGROWN_MARGINS * this.#marginBytes(this.#smallestFullBytes);
   }
 
   /** Whether commands must wait, because their effects outpace compaction. */
