@@ -26,8 +26,13 @@ function requirePemBlocks(text: string, label: string, source: string): string[]
 export function parsePemCertificates(text: string, source: string): X509Certificate[] {
   const blocks = requirePemBlocks(text, "CERTIFICATE", source);
   if (blocks.length === 0) throw credentialsError(source, "it contains no PEM certificate");
+  return decode(source, () => blocks.map((block) => new (crypto().X509Certificate)(block)));
+}
+
+/** Also needed for a certificate's names, which Node.js decodes only when they are read. */
+function decode<Value>(source: string, read: () => Value): Value {
   try {
-    return blocks.map((block) => new (crypto().X509Certificate)(block));
+    return read();
   } catch {
     throw credentialsError(source, "a certificate in it is damaged; copy it again");
   }
@@ -68,7 +73,7 @@ export function parsePemCredentials(text: string, source: string): Credentials {
   if (caCertificates.length === 0) {
     throw credentialsError(source, "it has no CA certificate to verify the nodes with; append one");
   }
-  const claimedIdentities = certificates.map(claimedIdentity);
+  const claimedIdentities = decode(source, () => certificates.map(claimedIdentity));
   const caOnlyFields = {
     clusterId: claimedIdentities.find((claim) => claim !== null)?.clusterId ?? null,
     endpoints: [],

@@ -89,7 +89,7 @@ export async function checkExternalCertificate(
   });
   const idsAndExpiryTimes = {
     signerId: caIdOf(signer),
-    trustedIds: trustedCas.map(caIdOf),
+    trustedIds: decode(caFile, () => trustedCas.map(caIdOf)),
     certificateExpiresAtMs: leafExpiry.expiresAtMs,
     caExpiresAtMs: earliestExpiry(caExpiries),
     crlExpiresAtMs: crlExpiries.length === 0 ? null : earliestExpiry(crlExpiries),
@@ -148,9 +148,15 @@ function parsePemBlocks(file: TlsFile, label: string): [string, ...string[]] {
 
 function parseCertificates(file: TlsFile): [X509Certificate, ...X509Certificate[]] {
   const [first, ...rest] = parsePemBlocks(file, "CERTIFICATE");
-  const decode = (block: string): X509Certificate => new crypto.X509Certificate(block);
+  const parse = (block: string): X509Certificate =>
+    decode(file, () => new crypto.X509Certificate(block));
+  return [parse(first), ...rest.map(parse)];
+}
+
+/** Also needed for a certificate's names and key, which Node.js decodes only when they are read. */
+function decode<Value>(file: TlsFile, read: () => Value): Value {
   try {
-    return [decode(first), ...rest.map(decode)];
+    return read();
   } catch {
     throw fileError(file, "has a certificate that cannot be decoded", "copy it again");
   }
@@ -174,7 +180,7 @@ function checkNodeIdentityUri(
   { nodeId, clusterId }: CertificateHolder,
 ): void {
   const uriOf = (name: string): string => identityUri({ kind: "node", clusterId, name });
-  const uris = (leaf.subjectAltName ?? "")
+  const uris = decode(file, () => leaf.subjectAltName ?? "")
     .split(", ")
     .filter((name) => /^URI:"?quorate:/u.test(name))
     .map((name) => name.slice("URI:".length));

@@ -155,8 +155,11 @@ function readBlocks(text: string): { certificates: X509Certificate[]; privateKey
   const { X509Certificate, createPrivateKey } = crypto();
   try {
     const decoded = certificates.map((block) => new X509Certificate(block));
-    // Force the lazy decoding of each public key, so that a damaged one fails here.
-    for (const { publicKey } of decoded) toDer(publicKey);
+    // Force the lazy decoding of each public key and name, so that a damaged one fails here.
+    for (const certificate of decoded) {
+      toDer(certificate.publicKey);
+      parseAdminClusterId(certificate);
+    }
     return { certificates: decoded, privateKey: createPrivateKey(key) };
   } catch (cause) {
     throw new ClusterKeyError("is damaged: one of its PEM blocks cannot be decoded", { cause });
