@@ -73,8 +73,9 @@ test("an abandoned lease still expires when the disk stalls repeatedly", async (
   const key = await abandonKey(scene, cluster, 5000);
   for (let stalls = 0; !key.isGone; stalls++) {
     assert.ok(stalls < 12);
-    cluster.leader?.stallDisk(2000);
-    await scene.runFor(2100);
+    // A stall counts only from the next entry, so a shorter one may be no outage at all.
+    cluster.leader?.stallDisk(4000);
+    await scene.runFor(4100);
   }
 });
 

@@ -51,6 +51,8 @@ test("Follower: granting a vote resets the election timer, but denying a vote do
   const grants = new ServerUnderTest();
   grants.tick(TICKS.electionTicks - 1);
   grants.receive("n2", requestVote("n2", 1));
+  // Until the vote is durable, the timer would not expire anyway.
+  grants.persistAll();
   assert.deepEqual(grants.tick(TICKS.electionTicks - 1).messages, []);
 
   const refuses = new ServerUnderTest({ log: [1] });
