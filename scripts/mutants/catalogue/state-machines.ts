@@ -32,5 +32,6 @@ export const STATE_MACHINE_MUTANTS: readonly Mutant[] = [
     file: `${SOURCE}/service/state-machine/state-copy.ts`,
     find: "(!isCommitted || this.#isBusy)",
     replace: "!isCommitted",
+    test: "packages/node/test/applications/state-machine-availability.slow.test.ts",
   },
 ];

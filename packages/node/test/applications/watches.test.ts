@@ -87,3 +87,20 @@ test("watch: when a client has several watches on the same keys, they all use on
   // Once to each follower, and once to the client.
   assert.equal(Math.floor((sentBytes() - before) / 10_000), 3);
 });
+
+test("a client returns to a node that has failed a read, if the only other reachable node has no leader", async (scene) => {
+  const cluster = await scene.cluster({ hosts: ["n1", "n2", "n3", "n4", "n5"] });
+  const [near, isolated] = cluster.servers.filter(({ isLeader }) => !isLeader);
+  assert.ok(near !== undefined && isolated !== undefined);
+  const majority = cluster.hosts.filter((host) => host !== near.host && host !== isolated.host);
+  scene.partition("app", majority);
+  scene.partition(isolated.host, [near.host, ...majority]);
+  const { client } = scene.program("app", { endpoints: [near.address, isolated.address] });
+  await scene.runFor(2000);
+  await scene.until(client.get("k"));
+  const join = scene.partition(near.host, majority);
+  await assert.rejects(scene.until(client.get("k")));
+  join();
+  await scene.runFor(2000);
+  await scene.until(client.put("k", "v"), 3000);
+});
