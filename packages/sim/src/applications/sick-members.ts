@@ -129,7 +129,8 @@ function afflict(
 ): string[] {
   const { host } = node;
   const fault = random.pick(MEMBER_FAULTS);
-  const slownessMs = random.pick([150, 400, 1000, 2500]);
+  // None equals the second that a member waits for a revision: a reply would look like a timeout.
+  const slownessMs = random.pick([150, 400, 1200, 2500]);
   if (fault === "dead") node.crash(random.chance(0.5));
   if (fault === "frozen") node.pause();
   if (fault === "slowDisk") node.data.disk.trouble.syncMinUs = slownessMs * 1000;
