@@ -84,7 +84,9 @@ export class CheckedCall {
     // request's revision lies between the two, the store rejects the command, but the API still
     // reports success. The ledger tracks what the store did, so record a refusal.
     const requestedRevision = change.kind === "compact" ? change.revision : -1;
-    if (requestedRevision > requestedCompaction && requestedRevision <= compactRevision) {
+    // The node may have applied an automatic compaction while the request was on its way.
+    const wasCompacted = requestedRevision <= compactRevision || ledger.wasCompacted(write);
+    if (requestedRevision > requestedCompaction && wasCompacted) {
       ledger.recordFailure(write, "refused");
     } else ledger.recordAck(write, revision, reply.resultForModel);
     this.#frontEnd.lastAckedRevision = Math.max(this.#frontEnd.lastAckedRevision, revision);

@@ -101,6 +101,12 @@ export class WriteLedger {
     );
   }
 
+  /** Whether the store has refused the write because its revision was compacted. */
+  wasCompacted({ logPosition }: TrackedWrite): boolean {
+    const outcome = logPosition === null ? null : this.store.model.stateAt(logPosition).outcome;
+    return outcome?.kind === "refused" && outcome.code === "compacted";
+  }
+
   recordFailure(write: TrackedWrite, state: "refused" | "inDoubt"): void {
     write.state = state;
     this.#checkNotAppliedIfRefused(write);
