@@ -44,6 +44,20 @@ class Member {
     this.step({ leaderId: "n2", currentTerm, lastLogIndex: index, commitIndex: index });
   }
 
+  /** Loses the leader for `downMs`, and then hears from it for `backMs`, first with an entry. */
+  reconnect(downMs: number, backMs: number): void {
+    this.step({ leaderId: null });
+    this.time.pass(downMs);
+    const index = this.#view.lastLogIndex + 1;
+    this.heartbeat();
+    this.step({ leaderId: "n2", lastLogIndex: index, commitIndex: index });
+    for (let passedMs = 0; passedMs < backMs; passedMs += 50) {
+      this.time.pass(50);
+      this.heartbeat();
+      this.step({});
+    }
+  }
+
   /** Wins the next term, and returns its first timestamp. */
   lead(): number {
     const currentTerm = this.#view.currentTerm + 1;
@@ -139,6 +153,31 @@ test("ClusterClock: an outage is measured from the old leader's last message, no
   member.step({ leaderId: null });
   member.time.pass(100);
   assert.equal(member.lead(), 50_000 - 2 * 1500);
+});
+
+test("ClusterClock: late messages of a leader that has stepped down do not hide an outage", () => {
+  const member = new Member();
+  member.reconnect(3000, 0);
+  member.time.pass(1000);
+  member.step({});
+  member.step({ leaderId: null });
+  assert.equal(member.lead(), 50_000 - 2 * 4000);
+});
+
+test("ClusterClock: an outage ends when the lost leader is back and keeps sending", () => {
+  const member = new Member();
+  member.reconnect(3000, 800);
+  member.step({ leaderId: null });
+  member.time.pass(300);
+  assert.equal(member.lead(), 50_000 + 800 + 300);
+});
+
+test("ClusterClock: briefly losing the leader does not use up the grace periods for short outages", () => {
+  const member = new Member();
+  for (let count = 0; count < 3; count++) member.reconnect(400, 800);
+  member.step({ leaderId: null });
+  member.time.pass(1000);
+  assert.equal(member.lead(), 50_000 - 2 * 1000);
 });
 
 test("ClusterClock: repeated failovers and restarts cannot extend leases forever", () => {

@@ -3,7 +3,7 @@ import type { RaftDriver } from "../../driver/raft-driver.ts";
 import { decodeCommand } from "../../kv/commands/command-codec.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { RaftView } from "../../raft/index.ts";
-import { GRACE_MAX_MS, Outages } from "./outages.ts";
+import { GRACE_MAX_MS, OUTAGE_MIN_MS, Outages } from "./outages.ts";
 
 /** While any lease exists, a healthy leader proposes a timestamped command at least this often. */
 const TIMESTAMP_GAP_MAX_MS = 1250;
@@ -49,6 +49,9 @@ export class ClusterClock {
    * an entry.
    */
   #leaderLostAtMs: number | null = -Infinity;
+  /** The last term in which this node lost a leader, and when it last found one. */
+  #leaderLostInTerm: Term = 0;
+  #leaderFoundAtMs = -Infinity;
   #lastTermAsLeader: Term = 0;
   /**
    * Whether this leader has applied an entry of its own term, so that the store has all leases
@@ -136,7 +139,8 @@ export class ClusterClock {
     if (before.leaderId === after.leaderId) return;
     if (before.role === "leader") this.#leaderLostAtMs ??= nowMs;
     else if (before.leaderId !== null) this.#leaderLostAtMs ??= this.#lastLeaderContactMs;
-    if (after.leaderId !== null) this.#lastLeaderContactMs = nowMs;
+    if (before.leaderId !== null) this.#leaderLostInTerm = before.currentTerm;
+    if (after.leaderId !== null) this.#lastLeaderContactMs = this.#leaderFoundAtMs = nowMs;
   }
 
   /**
@@ -144,9 +148,14 @@ export class ClusterClock {
    * rate-limited. Followers also record each outage, so that they can enforce the rate limit if
    * they become the leader.
    */
-  #endOutage({ role, leaderId }: RaftView, nowMs: number): void {
+  #endOutage({ role, leaderId, currentTerm }: RaftView, nowMs: number): void {
     if (leaderId === null || this.#leaderLostAtMs === null) return;
-    if (role !== "leader") this.#outages.recordDowntime(nowMs - this.#leaderLostAtMs, nowMs);
+    // When a partition heals, TCP delivers in one burst what the lost leader sent before it stepped
+    // down. So that leader is back only if it keeps sending.
+    const isSameLeader = currentTerm === this.#leaderLostInTerm;
+    if (isSameLeader && this.#lastLeaderContactMs - this.#leaderFoundAtMs <= OUTAGE_MIN_MS) return;
+    const endedAtMs = isSameLeader ? this.#leaderFoundAtMs : nowMs;
+    if (role !== "leader") this.#outages.recordDowntime(endedAtMs - this.#leaderLostAtMs, nowMs);
     this.#leaderLostAtMs = null;
   }
 

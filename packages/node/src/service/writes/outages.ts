@@ -8,7 +8,7 @@ export const GRACE_MAX_MS = 10_000;
  * A period without commits must be longer than this to count as an outage. It is longer than a
  * failover with the default timeouts, and well below the shortest lease TTL.
  */
-const OUTAGE_MIN_MS = 750;
+export const OUTAGE_MIN_MS = 750;
 /** An outage of at most this length counts as short. */
 const SHORT_OUTAGE_MAX_MS = 5000;
 /**
