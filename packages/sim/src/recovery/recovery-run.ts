@@ -198,9 +198,9 @@ class RecoveryFaults {
 
 /**
  * Makes sure that the cluster has a leader once the faults have ended, and returns that leader. If
- * there is none, runs `quorate recover`. Two of its errors are expected: `quorum` (enough voters
- * are up, so no recovery is needed), and `sealedQuorum` (there would be enough if an unfinished
- * recovery were cancelled, which this function then does).
+ * there is none, runs `quorate recover`. After the errors `quorum` (enough voters are up) and
+ * `unfinished` (a survivor is about to join the recovered cluster), a leader must emerge unaided.
+ * After `sealedQuorum`, it must emerge once this function has cancelled the unfinished recovery.
  */
 async function finishRecovery(hostGroup: RecoveryHostGroup): Promise<SimNode> {
   await hostGroup.testbed.runFor(3000);
@@ -209,7 +209,7 @@ async function finishRecovery(hostGroup: RecoveryHostGroup): Promise<SimNode> {
   if (outcome !== "ok" && outcome.code === "sealedQuorum") {
     await hostGroup.waitForOutcome(hostGroup.launchCommand(cancelRecovery));
   } else if (outcome !== "ok") {
-    requireInvariant(outcome.code === "quorum", "Liveness", () =>
+    requireInvariant(outcome.code === "quorum" || outcome.code === "unfinished", "Liveness", () =>
       [`recover fails: ${outcome.message}`, ...outcome.why].join("\n"),
     );
   }
