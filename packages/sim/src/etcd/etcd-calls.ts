@@ -85,7 +85,8 @@ export class CheckedCall {
     // reports success. The ledger tracks what the store did, so record a refusal.
     const requestedRevision = change.kind === "compact" ? change.revision : -1;
     // The node may have applied an automatic compaction while the request was on its way.
-    const wasCompacted = requestedRevision <= compactRevision || ledger.wasCompacted(write);
+    const wasCompacted =
+      requestedRevision <= compactRevision || ledger.wasAutoCompacted(write, requestedRevision);
     if (requestedRevision > requestedCompaction && wasCompacted) {
       ledger.recordFailure(write, "refused");
     } else ledger.recordAck(write, revision, reply.resultForModel);

@@ -50,6 +50,7 @@ export class WriteLedger {
   /** The latest write for each distinct content. The keys come from {@link contentKey}. */
   readonly #writesByContent = new Map<string, TrackedWrite>();
   #lastIndex = 0;
+  #autoCompactRevision = 0;
 
   constructor(coverage: Coverage) {
     this.#coverage = coverage;
@@ -101,9 +102,10 @@ export class WriteLedger {
     );
   }
 
-  /** Whether the store has refused the write because its revision was compacted. */
-  wasCompacted({ logPosition }: TrackedWrite): boolean {
-    const outcome = logPosition === null ? null : this.store.model.stateAt(logPosition).outcome;
+  /** Whether the store has refused the write, and has compacted its `revision` automatically. */
+  wasAutoCompacted({ logPosition }: TrackedWrite, revision: number): boolean {
+    if (logPosition === null || revision > this.#autoCompactRevision) return false;
+    const { outcome } = this.store.model.stateAt(logPosition);
     return outcome?.kind === "refused" && outcome.code === "compacted";
   }
 
@@ -117,6 +119,9 @@ export class WriteLedger {
     if (entry.index <= this.#lastIndex) return;
     this.#lastIndex = entry.index;
     const command = entry.kind === "command" ? decodeCommand(entry.data) : null;
+    if (command?.kind === "maintain") {
+      this.#autoCompactRevision = Math.max(this.#autoCompactRevision, command.compactRevision);
+    }
     if (command?.kind === "changes" || command?.kind === "mixedChanges") {
       this.#sessions.recordCommitted(entry, command);
       for (const [at, change] of command.changes.entries()) {
