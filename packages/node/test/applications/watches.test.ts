@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { test } from "./scene.ts";
+import { type Scene, test } from "./scene.ts";
 
 test("watch: fails over from a member that responds but has stopped applying entries", async (scene) => {
   const cluster = await scene.cluster();
@@ -54,13 +54,19 @@ test("watch: reconnects to its restarted node if no other node is reachable", as
   assert.equal((await scene.until(watch.next())).value?.revision, revision);
 });
 
-test("watch: reconnects to its restarted node if the only other reachable node has no leader", async (scene) => {
+/** The program "app" reaches only two followers: `near`, and `isolated`, which has no leader. */
+async function clusterWithTwoReachableNodes(scene: Scene) {
   const cluster = await scene.cluster({ hosts: ["n1", "n2", "n3", "n4", "n5"] });
   const [near, isolated] = cluster.servers.filter(({ isLeader }) => !isLeader);
   assert.ok(near !== undefined && isolated !== undefined);
   const majority = cluster.hosts.filter((host) => host !== near.host && host !== isolated.host);
   scene.partition("app", majority);
   scene.partition(isolated.host, [near.host, ...majority]);
+  return { cluster, near, isolated, majority };
+}
+
+test("watch: reconnects to its restarted node if the only other reachable node has no leader", async (scene) => {
+  const { cluster, near } = await clusterWithTwoReachableNodes(scene);
   const watch = scene.program("app", { endpoints: [`${near.host}:7001`] }).client.watch("k");
   await scene.until(watch.opened);
   await scene.runFor(2000);
@@ -89,12 +95,7 @@ test("watch: when a client has several watches on the same keys, they all use on
 });
 
 test("a client returns to a node that has failed a read, if the only other reachable node has no leader", async (scene) => {
-  const cluster = await scene.cluster({ hosts: ["n1", "n2", "n3", "n4", "n5"] });
-  const [near, isolated] = cluster.servers.filter(({ isLeader }) => !isLeader);
-  assert.ok(near !== undefined && isolated !== undefined);
-  const majority = cluster.hosts.filter((host) => host !== near.host && host !== isolated.host);
-  scene.partition("app", majority);
-  scene.partition(isolated.host, [near.host, ...majority]);
+  const { near, isolated, majority } = await clusterWithTwoReachableNodes(scene);
   const { client } = scene.program("app", { endpoints: [near.address, isolated.address] });
   await scene.runFor(2000);
   await scene.until(client.get("k"));
