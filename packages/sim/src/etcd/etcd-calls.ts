@@ -121,9 +121,11 @@ export class CheckedCall {
     return this.#traceError("range", reply);
   }
 
-  /** Runs and checks a read-only transaction, which does not pass through the log. */
+  /** Runs and checks a read-only transaction, which normally does not pass through the log. */
   async readOnlyTxn(transaction: Transaction): Promise<EtcdError | null> {
     const minRevision = this.#context.maxSeenRevision;
+    // A stuck member passes it to the leader like a write, so it may occupy a session slot.
+    this.#frontEnd.beginWrite();
     const reply = await this.#call.unary("Txn", toTxnRequest(transaction));
     if (reply instanceof EtcdError) return this.#traceError("ranges", reply);
     this.#checkBranch(transaction, this.#checkHeader("ranges", reply.header, minRevision), reply);
