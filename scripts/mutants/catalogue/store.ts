@@ -73,6 +73,22 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     rule: "store",
+    name: "late-messages-hide-an-outage",
+    file: "packages/node/src/service/writes/cluster-clock.ts",
+    find: "Math.min(lostAtMs, lateSinceMs, overdueAtMs)",
+    replace: "Math.min(lostAtMs, overdueAtMs)",
+    test: "packages/node/test/applications/outages.slow.test.ts",
+  },
+  {
+    rule: "store",
+    name: "own-isolation-counts-as-an-outage",
+    file: "packages/node/src/service/writes/late-messages.ts",
+    find: "silence.endMs - proposedAtMs <= TIMESTAMP_GAP_MAX_MS",
+    replace: "false",
+    test: "packages/node/test/service/cluster-clock.test.ts",
+  },
+  {
+    rule: "store",
     name: "watch-goes-back-at-a-node-that-lags",
     file: "packages/node/src/service/watch/watch-hub.ts",
     find: "Math.max(revision, minRevision) + 1",

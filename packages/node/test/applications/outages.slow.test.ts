@@ -40,6 +40,37 @@ for (const kind of OUTAGE_KINDS) {
   });
 }
 
+test("a lease gets its grace period if a follower that was frozen under write load wins the election", async (scene) => {
+  const cluster = await scene.cluster();
+  const { client, lease } = await abandonKey(scene, cluster, 3000);
+  const { leader } = cluster;
+  await scene.runFor(1700);
+  const end = beginOutage(scene, cluster, "followersFrozen");
+  await assert.rejects(scene.until(client.put("late", "", { timeoutMs: 1000 })));
+  await scene.runFor(3000);
+  end();
+  await scene.runFor(10);
+  leader?.crash(true);
+  await scene.runFor(3000);
+  assert.equal(await scene.until(client.keepLeaseAlive(lease.id)), 3000);
+});
+
+test("a lease that nobody renews expires on time, even if each new leader had been cut off until its election", async (scene) => {
+  const cluster = await scene.cluster();
+  const key = await abandonKey(scene, cluster, 15_000);
+  for (let round = 0; round < 3; round++) {
+    const { leader, servers, hosts } = cluster;
+    const heal = scene.partition(servers.find((server) => server !== leader)?.host ?? "", hosts);
+    await scene.runFor(5200);
+    heal();
+    await scene.runFor(500);
+    leader?.crash(true);
+    await scene.runFor(400);
+    cluster.start();
+  }
+  assert.ok(key.isGone);
+});
+
 test("even a brief quorum loss does not count against a lease's TTL", async (scene) => {
   const cluster = await scene.cluster();
   const { client, lease } = await abandonKey(scene, cluster, 2000);

@@ -44,18 +44,21 @@ class Member {
     this.step({ leaderId: "n2", currentTerm, lastLogIndex: index, commitIndex: index });
   }
 
-  /** Loses the leader for `downMs`, and then hears from it for `backMs`, first with an entry. */
-  reconnect(downMs: number, backMs: number): void {
-    this.step({ leaderId: null });
-    this.time.pass(downMs);
-    const index = this.#view.lastLogIndex + 1;
+  /** Hears nothing for `silenceMs`, and then gets an entry that was proposed `workedMs` into it. */
+  receiveAfter(silenceMs: number, workedMs: number): void {
+    this.time.pass(silenceMs);
     this.heartbeat();
-    this.step({ leaderId: "n2", lastLogIndex: index, commitIndex: index });
-    for (let passedMs = 0; passedMs < backMs; passedMs += 50) {
-      this.time.pass(50);
-      this.heartbeat();
-      this.step({});
-    }
+    this.newestMs += workedMs;
+    const index = this.#view.lastLogIndex + 1;
+    this.step({ lastLogIndex: index, commitIndex: index });
+  }
+
+  /** Loses the leader, and wins the election 300 ms later. Returns the grace period. */
+  succeed(): number {
+    this.step({ leaderId: null });
+    this.time.pass(300);
+    this.store.clusterTimeMs = this.newestMs;
+    return Math.max(0, this.newestMs - this.lead());
   }
 
   /** Wins the next term, and returns its first timestamp. */
@@ -156,28 +159,48 @@ test("ClusterClock: an outage is measured from the old leader's last message, no
 });
 
 test("ClusterClock: late messages of a leader that has stepped down do not hide an outage", () => {
-  const member = new Member();
-  member.reconnect(3000, 0);
-  member.time.pass(1000);
-  member.step({});
-  member.step({ leaderId: null });
-  assert.equal(member.lead(), 50_000 - 2 * 4000);
+  for (const [workedMs, outageMs] of [
+    [0, 4300],
+    [200, 4300],
+    [2000, 3050],
+  ] as const) {
+    const member = new Member();
+    member.receiveAfter(4000, workedMs);
+    assert.equal(member.succeed(), 2 * outageMs);
+  }
 });
 
-test("ClusterClock: an outage ends when the lost leader is back and keeps sending", () => {
+test("ClusterClock: a follower's own isolation is no outage, even if the leader fails right after it", () => {
   const member = new Member();
-  member.reconnect(3000, 800);
-  member.step({ leaderId: null });
-  member.time.pass(300);
-  assert.equal(member.lead(), 50_000 + 800 + 300);
+  member.receiveAfter(8000, 7000);
+  assert.equal(member.succeed(), 0);
 });
 
-test("ClusterClock: briefly losing the leader does not use up the grace periods for short outages", () => {
-  const member = new Member();
-  for (let count = 0; count < 3; count++) member.reconnect(400, 800);
-  member.step({ leaderId: null });
-  member.time.pass(1000);
-  assert.equal(member.lead(), 50_000 - 2 * 1000);
+test("ClusterClock: an outage is over once a leader keeps sending, or a new one is heard", () => {
+  for (const isNewLeader of [false, true]) {
+    const member = new Member();
+    member.receiveAfter(4000, 0);
+    if (isNewLeader) member.failOver(100);
+    for (let count = 0; count < (isNewLeader ? 1 : 8); count++) member.receiveAfter(100, 100);
+    assert.equal(member.succeed(), 0);
+  }
+});
+
+test("ClusterClock: the rate limit counts an outage from the last entry, since a leader that cannot write still sends heartbeats", () => {
+  for (const [downMs, stampMs] of [
+    [500, 51_500],
+    [3900, 50_750],
+    [4100, 50_000 - 2 * 4100],
+  ] as const) {
+    const member = new Member({ isRestarted: true });
+    for (let count = 0; count < 10; count++) {
+      member.time.pass(100);
+      member.heartbeat();
+    }
+    member.step({ leaderId: null });
+    member.time.pass(downMs);
+    assert.equal(member.lead(), stampMs);
+  }
 });
 
 test("ClusterClock: repeated failovers and restarts cannot extend leases forever", () => {

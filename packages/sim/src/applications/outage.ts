@@ -10,6 +10,7 @@ export const OUTAGE_KINDS = [
   "allDown",
   "partition",
   "frozen",
+  "followersFrozen",
   "disksStalled",
   "followersStalled",
   "disksFull",
@@ -32,6 +33,7 @@ export function beginOutage(
   const majority = servers.slice(0, Math.floor(servers.length / 2) + 1);
   const groups: Partial<Record<OutageKind, typeof servers>> = {
     quorumDown: majority,
+    followersFrozen: followers,
     followersStalled: followers,
     failedTransfer: followers.slice(0, 1),
   };
@@ -53,6 +55,7 @@ export function beginOutage(
         testbed.partition(host, hosts);
         return () => undefined;
       case "frozen":
+      case "followersFrozen":
         process?.pause();
         return () => process?.resume();
       case "disksStalled":

@@ -3,10 +3,9 @@ import type { RaftDriver } from "../../driver/raft-driver.ts";
 import { decodeCommand } from "../../kv/commands/command-codec.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { RaftView } from "../../raft/index.ts";
-import { GRACE_MAX_MS, OUTAGE_MIN_MS, Outages } from "./outages.ts";
+import { LateMessages, TIMESTAMP_GAP_MAX_MS } from "./late-messages.ts";
+import { GRACE_MAX_MS, Outages } from "./outages.ts";
 
-/** While any lease exists, a healthy leader proposes a timestamped command at least this often. */
-const TIMESTAMP_GAP_MAX_MS = 1250;
 /**
  * A new leader advances the cluster clock by the time that has passed since it received its last
  * log entry. This constant caps that advance. The time can be long if there are no leases, because
@@ -39,6 +38,9 @@ export class ClusterClock {
   readonly #store: Store;
   readonly #newestStampMs: () => number | null;
   readonly #outages: Outages;
+  readonly #lateMessages = new LateMessages(
+    () => this.#lastEntryReceivedMs - this.#newestTimestampMs(),
+  );
   #lastEntryReceivedMs: number;
   /** Null until {@link onStep} is first called. */
   #currentTerm: Term | null = null;
@@ -49,9 +51,6 @@ export class ClusterClock {
    * an entry.
    */
   #leaderLostAtMs: number | null = -Infinity;
-  /** The last term in which this node lost a leader, and when it last found one. */
-  #leaderLostInTerm: Term = 0;
-  #leaderFoundAtMs = -Infinity;
   #lastTermAsLeader: Term = 0;
   /**
    * Whether this leader has applied an entry of its own term, so that the store has all leases
@@ -109,7 +108,9 @@ export class ClusterClock {
   /** Call before the core receives `message`. */
   onMessage({ type, term }: RaftMessage): void {
     const isFromLeader = type === "AppendEntries" || type === "InstallSnapshot";
-    if (isFromLeader && term === this.#currentTerm) this.#lastLeaderContactMs = this.#nowMs();
+    if (!isFromLeader || term !== this.#currentTerm) return;
+    this.#lastLeaderContactMs = this.#nowMs();
+    this.#lateMessages.onLeaderMessage(term, this.#lastLeaderContactMs);
   }
 
   /** Call after an entry of `term` was applied. */
@@ -139,8 +140,7 @@ export class ClusterClock {
     if (before.leaderId === after.leaderId) return;
     if (before.role === "leader") this.#leaderLostAtMs ??= nowMs;
     else if (before.leaderId !== null) this.#leaderLostAtMs ??= this.#lastLeaderContactMs;
-    if (before.leaderId !== null) this.#leaderLostInTerm = before.currentTerm;
-    if (after.leaderId !== null) this.#lastLeaderContactMs = this.#leaderFoundAtMs = nowMs;
+    if (after.leaderId !== null) this.#lastLeaderContactMs = nowMs;
   }
 
   /**
@@ -148,44 +148,58 @@ export class ClusterClock {
    * rate-limited. Followers also record each outage, so that they can enforce the rate limit if
    * they become the leader.
    */
-  #endOutage({ role, leaderId, currentTerm }: RaftView, nowMs: number): void {
+  #endOutage({ role, leaderId }: RaftView, nowMs: number): void {
     if (leaderId === null || this.#leaderLostAtMs === null) return;
-    // When a partition heals, TCP delivers in one burst what the lost leader sent before it stepped
-    // down. So that leader is back only if it keeps sending.
-    const isSameLeader = currentTerm === this.#leaderLostInTerm;
-    if (isSameLeader && this.#lastLeaderContactMs - this.#leaderFoundAtMs <= OUTAGE_MIN_MS) return;
-    const endedAtMs = isSameLeader ? this.#leaderFoundAtMs : nowMs;
-    if (role !== "leader") this.#outages.recordDowntime(endedAtMs - this.#leaderLostAtMs, nowMs);
+    if (role !== "leader") this.#outages.recordDowntime(nowMs - this.#leaderLostAtMs, nowMs);
     this.#leaderLostAtMs = null;
   }
 
+  #newestTimestampMs(): number {
+    const { clusterTimeMs } = this.#store;
+    return this.#newestStampMs() ?? clusterTimeMs;
+  }
+
   #beginLeadership(term: Term, nowMs: number): void {
-    const { clusterTimeMs, leaseCount } = this.#store;
-    const newestTimestampMs = this.#newestStampMs() ?? clusterTimeMs;
+    const newestTimestampMs = this.#newestTimestampMs();
     const sinceLastEntryMs = nowMs - this.#lastEntryReceivedMs;
-    // Estimate the downtime. `#leaderLostAtMs` can be later than the real start of the outage: this
-    // node's process may have been paused along with the old leader's, or that leader may have been
-    // unable to write. While leases exist, a healthy leader sends an entry at least every
-    // `TIMESTAMP_GAP_MAX_MS`. Any silence beyond that interval therefore also counts as downtime.
-    const overdueMs = leaseCount > 0 ? sinceLastEntryMs - TIMESTAMP_GAP_MAX_MS : 0;
-    const downtimeMs = Math.max(overdueMs, nowMs - (this.#leaderLostAtMs ?? nowMs));
+    const downtimeMs = this.#estimateDowntimeMs(newestTimestampMs, nowMs);
+    // A leader that cannot write still sends heartbeats, so an outage may have begun right after the
+    // last entry. The rate limit assumes that it did, in favor of the leases.
+    const downtimeMaxMs =
+      this.#store.leaseCount > 0 && this.#outages.exceedsThreshold(downtimeMs)
+        ? Math.max(downtimeMs, sinceLastEntryMs)
+        : downtimeMs;
     this.#lastTermAsLeader = term;
     this.#hasAppliedOwnTerm = false;
     this.#lastAvailableLocalMs = nowMs;
     // Start a new store's clock at `GRACE_MAX_MS` instead of 0, so that setting it back after an
     // outage cannot make it negative.
     if (newestTimestampMs === 0) this.#lastAvailableClusterMs = GRACE_MAX_MS;
-    else if (this.#outages.isOutage(downtimeMs, nowMs)) {
+    else if (this.#outages.isOutage(downtimeMaxMs, nowMs)) {
       this.#lastAvailableClusterMs = this.#timeAfterOutage(newestTimestampMs, downtimeMs);
     } else {
       const clockAdvanceMs = Math.max(
         0,
-        sinceLastEntryMs - downtimeMs + this.#outages.elapsedLeaseTimeMs(downtimeMs),
+        sinceLastEntryMs - downtimeMaxMs + this.#outages.elapsedLeaseTimeMs(downtimeMaxMs),
       );
       this.#lastAvailableClusterMs =
         newestTimestampMs + Math.min(clockAdvanceMs, IDLE_ADVANCE_MAX_MS);
     }
-    this.#outages.recordDowntime(downtimeMs, nowMs);
+    this.#outages.recordDowntime(downtimeMaxMs, nowMs);
+  }
+
+  /**
+   * `#leaderLostAtMs` can be later than the real start of the outage: this node's process may have
+   * been paused along with the old leader's, that leader may have been unable to write, or its
+   * messages may have been late. While leases exist, a healthy leader sends an entry at least every
+   * `TIMESTAMP_GAP_MAX_MS`. Any silence beyond that interval therefore also counts as downtime.
+   */
+  #estimateDowntimeMs(newestTimestampMs: number, nowMs: number): number {
+    const lostAtMs = this.#leaderLostAtMs ?? nowMs;
+    const lateSinceMs = this.#lateMessages.takeOutageStartMs(newestTimestampMs) ?? nowMs;
+    if (this.#store.leaseCount === 0) return nowMs - lostAtMs;
+    const overdueAtMs = this.#lastEntryReceivedMs + TIMESTAMP_GAP_MAX_MS;
+    return nowMs - Math.min(lostAtMs, lateSinceMs, overdueAtMs);
   }
 
   #recordAvailable(nowMs: number): void {
