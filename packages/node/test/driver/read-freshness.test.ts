@@ -132,8 +132,17 @@ test("ReadFreshness: a follower's data is fresh only after it applies entries up
   assert.equal(freshness.ageMs(follower, 5), 400);
   freshness.onApplied(6);
   assert.equal(freshness.ageMs(follower, 6), 350);
-  freshness.onMessage("n2", { ...HEARTBEAT, term: 1 }, follower, 6);
+  freshness.onMessage("n2", { ...HEARTBEAT, term: 1, leaderCommit: 6 }, follower, 6);
   assert.equal(freshness.ageMs(follower, 6), 350, "a leader of an earlier term knows nothing");
-  freshness.onMessage("n2", HEARTBEAT, follower, 6);
+  freshness.onMessage("n2", { ...HEARTBEAT, leaderCommit: 6 }, follower, 6);
   assert.equal(freshness.ageMs(follower, 6), 300);
+});
+
+test("ReadFreshness: a message that a heartbeat has overtaken does not make a follower's data fresh", () => {
+  const { clock, freshness, confirm } = createFreshness();
+  confirm(follower);
+  freshness.onMessage("n2", { ...HEARTBEAT, leaderCommit: 6 }, follower, 5);
+  clock.pass(50);
+  freshness.onMessage("n2", HEARTBEAT, follower, 5);
+  assert.equal(freshness.ageMs(follower, 5), 350);
 });
