@@ -104,7 +104,7 @@ test("allowWhenFull: objects that only seem removed refill the reserve for a whi
   let sizeBytes = 4_200_000;
   await assert.rejects(async () => {
     for (; sizeBytes < 3 * LIMIT_BYTES; sizeBytes += 200_000) await grow();
-  }, /the reserve for allowWhenFull has \d+ of 250000 left/u);
+  }, /the reserve for allowWhenFull has \d+ of 250000 left.* or the members restart/u);
   assert.ok(sizeBytes > 1.75 * LIMIT_BYTES && sizeBytes < 2.5 * LIMIT_BYTES, `${sizeBytes}`);
   // It can still be emptied by commands that claim little.
   await cluster.apply("claim", 1000);
