@@ -158,8 +158,12 @@ function decode<Value>(file: TlsFile, read: () => Value): Value {
   try {
     return read();
   } catch {
-    throw fileError(file, "has a certificate that cannot be decoded", "copy it again");
+    throw damagedError(file);
   }
+}
+
+function damagedError(file: TlsFile): Error {
+  return fileError(file, "has a certificate that cannot be decoded", "copy it again");
 }
 
 function parsePrivateKey(file: TlsFile): KeyObject {
@@ -218,6 +222,7 @@ function isRoot(certificate: X509Certificate): boolean {
 function checkValidityPeriod(file: TlsFile, certificate: X509Certificate, nowMs: number): void {
   const [fromMs, toMs] = [Date.parse(certificate.validFrom), Date.parse(certificate.validTo)];
   if (fromMs <= nowMs && nowMs < toMs) return;
+  if (Number.isNaN(fromMs + toMs)) throw damagedError(file);
   const certificateKind = isAuthority(certificate) ? "a CA" : "a certificate";
   const validityText =
     nowMs < fromMs ? `is valid only from ${formatTime(fromMs)}` : `expired on ${formatTime(toMs)}`;

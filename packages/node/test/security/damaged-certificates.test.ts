@@ -16,12 +16,17 @@ const leaf = await issueTestCertificate({ name: "n1", issuer: root, uris });
  * Node.js decodes some fields only when they are read, so damage can show long after parsing.
  * `read` must accept the intact certificate, and may refuse a damaged one only with its own error.
  */
-async function checkEachByte(pem: string, errorName: string, read: (pem: string) => unknown) {
+async function checkEachByte(
+  pem: string,
+  errorName: string,
+  read: (pem: string) => unknown,
+  bit = 0x01,
+) {
   await read(pem);
   const { raw } = new X509Certificate(pem);
   let refusals = 0;
   for (const [at, byte] of raw.entries()) {
-    const body = Buffer.from(raw.with(at, byte ^ 1)).toString("base64");
+    const body = Buffer.from(raw.with(at, byte ^ bit)).toString("base64");
     try {
       await read(`-----BEGIN CERTIFICATE-----\n${body}\n-----END CERTIFICATE-----\n`);
     } catch (error) {
@@ -60,3 +65,7 @@ test("a node's damaged certificate is refused as such", () =>
 
 test("a damaged CA that a node trusts is refused as such", () =>
   checkEachByte(other.cert, "ConfigError", (ca) => checkNodeFiles(leaf.cert, root.cert + ca)));
+
+// 0x40 turns a digit of a date into a letter.
+test("a damaged CA that has issued a node's certificate is refused as such", () =>
+  checkEachByte(root.cert, "ConfigError", (ca) => checkNodeFiles(leaf.cert, ca), 0x40));
