@@ -75,8 +75,8 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "late-messages-hide-an-outage",
     file: "packages/node/src/service/writes/cluster-clock.ts",
-    find: "Math.min(lostAtMs, lateSinceMs, overdueAtMs)",
-    replace: "Math.min(lostAtMs, overdueAtMs)",
+    find: "this.#lateMessages.takeOutageStartMs(newestTimestampMs) ?? nowMs",
+    replace: "nowMs",
     test: "packages/node/test/applications/outages.slow.test.ts",
   },
   {

@@ -186,19 +186,18 @@ test("ClusterClock: an outage is over once a leader keeps sending, or a new one 
   }
 });
 
-test("ClusterClock: the rate limit counts an outage from the last entry, since a leader that cannot write still sends heartbeats", () => {
-  for (const [downMs, stampMs] of [
-    [500, 51_500],
-    [3900, 50_750],
-    [4100, 50_000 - 2 * 4100],
+test("ClusterClock: an outage counts from the last entry only if the leader's timestamp was overdue", () => {
+  for (const [heartbeats, stampMs] of [
+    [12, 50_000 + 1200 + 750],
+    [13, 50_000 - 10_000],
   ] as const) {
     const member = new Member({ isRestarted: true });
-    for (let count = 0; count < 10; count++) {
+    for (let count = 0; count < heartbeats; count++) {
       member.time.pass(100);
       member.heartbeat();
     }
     member.step({ leaderId: null });
-    member.time.pass(downMs);
+    member.time.pass(4400);
     assert.equal(member.lead(), stampMs);
   }
 });

@@ -163,43 +163,37 @@ export class ClusterClock {
     const newestTimestampMs = this.#newestTimestampMs();
     const sinceLastEntryMs = nowMs - this.#lastEntryReceivedMs;
     const downtimeMs = this.#estimateDowntimeMs(newestTimestampMs, nowMs);
-    // A leader that cannot write still sends heartbeats, so an outage may have begun right after the
-    // last entry. The rate limit assumes that it did, in favor of the leases.
-    const downtimeMaxMs =
-      this.#store.leaseCount > 0 && this.#outages.exceedsThreshold(downtimeMs)
-        ? Math.max(downtimeMs, sinceLastEntryMs)
-        : downtimeMs;
     this.#lastTermAsLeader = term;
     this.#hasAppliedOwnTerm = false;
     this.#lastAvailableLocalMs = nowMs;
     // Start a new store's clock at `GRACE_MAX_MS` instead of 0, so that setting it back after an
     // outage cannot make it negative.
     if (newestTimestampMs === 0) this.#lastAvailableClusterMs = GRACE_MAX_MS;
-    else if (this.#outages.isOutage(downtimeMaxMs, nowMs)) {
+    else if (this.#outages.isOutage(downtimeMs, nowMs)) {
       this.#lastAvailableClusterMs = this.#timeAfterOutage(newestTimestampMs, downtimeMs);
     } else {
       const clockAdvanceMs = Math.max(
         0,
-        sinceLastEntryMs - downtimeMaxMs + this.#outages.elapsedLeaseTimeMs(downtimeMaxMs),
+        sinceLastEntryMs - downtimeMs + this.#outages.elapsedLeaseTimeMs(downtimeMs),
       );
       this.#lastAvailableClusterMs =
         newestTimestampMs + Math.min(clockAdvanceMs, IDLE_ADVANCE_MAX_MS);
     }
-    this.#outages.recordDowntime(downtimeMaxMs, nowMs);
+    this.#outages.recordDowntime(downtimeMs, nowMs);
   }
 
   /**
    * `#leaderLostAtMs` can be later than the real start of the outage: this node's process may have
    * been paused along with the old leader's, that leader may have been unable to write, or its
    * messages may have been late. While leases exist, a healthy leader sends an entry at least every
-   * `TIMESTAMP_GAP_MAX_MS`. Any silence beyond that interval therefore also counts as downtime.
+   * `TIMESTAMP_GAP_MAX_MS`. If one was overdue, the outage therefore counts from the last entry.
    */
   #estimateDowntimeMs(newestTimestampMs: number, nowMs: number): number {
     const lostAtMs = this.#leaderLostAtMs ?? nowMs;
     const lateSinceMs = this.#lateMessages.takeOutageStartMs(newestTimestampMs) ?? nowMs;
     if (this.#store.leaseCount === 0) return nowMs - lostAtMs;
-    const overdueAtMs = this.#lastEntryReceivedMs + TIMESTAMP_GAP_MAX_MS;
-    return nowMs - Math.min(lostAtMs, lateSinceMs, overdueAtMs);
+    const wasOverdue = lostAtMs - this.#lastEntryReceivedMs > TIMESTAMP_GAP_MAX_MS;
+    return nowMs - Math.min(lateSinceMs, wasOverdue ? this.#lastEntryReceivedMs : lostAtMs);
   }
 
   #recordAvailable(nowMs: number): void {

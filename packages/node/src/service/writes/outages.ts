@@ -64,17 +64,12 @@ export class Outages {
     this.#bucketFullAtMs = nowMs + SHORT_OUTAGE_BURST_LIMIT * SHORT_OUTAGE_INTERVAL_MS;
   }
 
-  /** Whether a period without commits is long enough to be an outage, whatever the rate limit. */
-  exceedsThreshold(downMs: number): boolean {
-    return downMs > this.#outageThresholdMs;
-  }
-
   /**
    * Whether a period without commits, which lasted `downMs` and ended at `nowMs`, counts as an
    * outage.
    */
   isOutage(downMs: number, nowMs: number): boolean {
-    if (!this.exceedsThreshold(downMs)) return false;
+    if (downMs <= this.#outageThresholdMs) return false;
     const hasToken =
       this.#bucketFullAtMs - nowMs <= (SHORT_OUTAGE_BURST_LIMIT - 1) * SHORT_OUTAGE_INTERVAL_MS;
     return hasToken || downMs > SHORT_OUTAGE_MAX_MS;
