@@ -74,7 +74,8 @@ export function encodeEffects(
     (cell) => (typeof cell === "function" ? [numberOf((cell as () => Place)())] : cell),
   );
   const pathCells = flatten(paths, { isChecked: true });
-  return packCells([pathCells.length, ...pathCells, ...patchCells]);
+  // Spreading is twenty times slower in a thread whose built-ins are frozen.
+  return packCells(([pathCells.length] as unknown[]).concat(pathCells, patchCells));
 }
 
 /** Applies the effects of consecutive commands. */

@@ -78,7 +78,8 @@ export class LeanObject extends Slots {
       return;
     }
     const at = slotOf(this, key);
-    this[at] = key;
+    // An existing key stays, because similar objects share it.
+    if (at === length) this[at] = key;
     if (this.kind !== "Set") this[at + 1] = value;
     if (at === length && !this.moveToTableIfLarge()) shrinkToFit(this);
   }
@@ -140,6 +141,9 @@ export class LeanObject extends Slots {
     return indexed.concat(entries.filter((entry) => !hasIndexKey(entry))).values();
   }
 }
+
+// Storing into an empty slot is nine times slower if a prototype is frozen, as in a handler's thread.
+Object.setPrototypeOf(LeanObject.prototype, null);
 
 /**
  * Frees an array's spare room, of which V8 adds 16 items or more at a `push` and returns none at a
