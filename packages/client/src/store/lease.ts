@@ -191,7 +191,8 @@ export class ClientLease implements Lease, ClientResource {
   }
 
   #renew({ sentAtMs, ttlMs, uptimeOffsetMs }: Renewal): void {
-    this.#expiresAtMs = sentAtMs + ttlMs;
+    // The leader rounds the renewal's timestamp down, so the lease can end up to 1 ms sooner.
+    this.#expiresAtMs = sentAtMs + ttlMs - 1;
     this.#uptimeOffsetMs = uptimeOffsetMs;
     this.#expiryTimer?.cancel();
     this.#expiryTimer = this.#startUnrefTimer(this.#expiresAtMs - this.#nowMs(), () => {

@@ -161,3 +161,15 @@ test("a lock survives an outage that is shorter than its TTL", async (scene) => 
   await scene.runFor(30_000);
   assert.equal(lock.signal.aborted, false);
 });
+
+test("a lease's signal aborts in its last millisecond, which the leader's rounding may take away", async (scene) => {
+  const cluster = await scene.cluster();
+  const { client } = scene.program("app", { endpoints: cluster.endpoints });
+  await scene.until(client.put("connected", ""));
+  const endMs = scene.nowMs + 2000;
+  const lease = await scene.until(client.grantLease(2000, { keepAlive: false }));
+  await scene.runFor(endMs - 2 - scene.nowMs);
+  assert.equal(lease.signal.aborted, false);
+  await scene.runFor(1.5);
+  assert.equal(lease.signal.aborted, true);
+});
