@@ -39,10 +39,12 @@ export interface OutagePlan {
 
 function randomOutagePlan({ random: rootRandom }: Testbed): OutagePlan {
   const random = rootRandom.fork("outages");
-  const outages = Array.from({ length: random.pick([1, 1, 2]) }, () => ({
-    kind: random.pick(OUTAGE_KINDS),
-    durationMs: random.between(5000, 13_000),
-  }));
+  const outages = Array.from({ length: random.pick([1, 1, 2]) }, () => {
+    const kind = random.pick(OUTAGE_KINDS);
+    // A stalled disk stops nothing until the next write, and outages of up to 5 s are rationed.
+    const unnoticedMs = kind.endsWith("Stalled") ? Math.min(...TTLS_MS) / 2 : 0;
+    return { kind, durationMs: random.between(5000, 13_000) + unnoticedMs };
+  });
   return { outages, gapMs: random.below(1500), hasFailover: random.chance(0.5) };
 }
 
