@@ -10,7 +10,6 @@ import type { InputOptions, OutputChunk, Plugin } from "rolldown";
 import { rolldown } from "rolldown";
 import { dts } from "rolldown-plugin-dts";
 import * as hostRealm from "./host-realm.ts";
-import { keepReleasedParameters } from "./released-parameters.ts";
 
 const HOST_REALM = fileURLToPath(new URL("host-realm.ts", import.meta.url));
 
@@ -155,8 +154,5 @@ async function bundleTypes(
   });
   const { output } = await build.generate({ codeSplitting: false });
   // Inferred types spell out this default type argument, which TypeScript before 5.7 rejects.
-  return keepReleasedParameters(output[0].code).replaceAll(
-    "Uint8Array<ArrayBufferLike>",
-    "Uint8Array",
-  );
+  return output[0].code.replaceAll("Uint8Array<ArrayBufferLike>", "Uint8Array");
 }

@@ -25,7 +25,6 @@ export {
   cutsOneWay,
   type CutOutcome,
   describeCuts,
-  type LinkCut as LineCut,
   type NodeAddress,
   setCuts,
 } from "../cluster/health/link-cuts.ts";

@@ -268,26 +268,6 @@ await app.apply("positive");`,
   assertCompilesStrictly("caller.ts");
 });
 
-test("installed package: TypeScript wrappers written for the 0.4 client still compile", () => {
-  writeProgram(
-    "wrapper.ts",
-    `import { QuorateClient, type PutOptions, type QuorateClientOptions } from "quorate/client";
-const client = new QuorateClient({ timeoutMs: null });
-await client.get("a", { timeoutMs: null, signal: undefined });
-await client.transact<number>(() => 1, { timeoutMs: null });
-export const mirrored: number | undefined = (await client.mirror("a", { json: Number })).get("a");
-declare function put(key: unknown, value: unknown, options?: PutOptions): Promise<never>;
-export const wrapped: QuorateClient["put"] = (key, value, options) => put(key, value, options);
-export const forwarded = (...args: Parameters<QuorateClient["put"]>) => put(...args);
-export const bound = client.put.bind(client);
-declare const given: ConstructorParameters<typeof QuorateClient>[0];
-export const settings: QuorateClientOptions | undefined = given;
-// @ts-expect-error The option is misspelled.
-await client.get("a", { timeout: 1 });`,
-  );
-  assertCompilesStrictly("wrapper.ts");
-});
-
 test("installed package: types resolve with both nodenext and bundler module resolution", () => {
   const wrong = "// @ts-expect-error A key is text or bytes.\nawait client.get(1);";
   const embedded = `import { startCluster } from "quorate/node";

@@ -654,7 +654,6 @@ export class KvStateMachine implements StateMachine<KvResult> {
     }
     switch (command.kind) {
       case "changes":
-      case "mixedChanges":
         return this.#createClientCommands(entry).applyAll(command.changes, this.#stopRevision);
       case "maintain":
         return this.#maintain(entry, command);

@@ -40,7 +40,6 @@ function commandText(command: DecodedCommand): string {
     case "txn":
       return operationText(command);
     case "changes":
-    case "mixedChanges":
       return operationsText(command.changes);
     case "openSession":
       return "open a client session";

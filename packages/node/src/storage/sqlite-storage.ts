@@ -212,11 +212,6 @@ export class SqliteStorage implements Storage {
     this.#requests.send({ kind: "raiseFormat", formatVersion, ticket });
   }
 
-  /** @deprecated Use {@link SqliteStorage.requireStoreLevel} with level 2. */
-  refuseFirstRelease(): void {
-    this.requireStoreLevel(2);
-  }
-
   /**
    * `full` means that a write ran out of disk space or quota (`isOfRoom`), and is retried every 500
    * ms. Stored data remains readable.

@@ -40,7 +40,7 @@ test("a conditional write keeps its timestamp, user and session when re-encoded 
   ] as const;
   for (const [command, count] of [
     [putIf(0), 1],
-    [{ kind: "mixedChanges", changes }, 2],
+    [{ kind: "changes", changes }, 2],
   ] as const) {
     const data = encodeCommand(command, { ...GUARDED, ...sent });
     assert.equal(countGuardedWrites(data), count);

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { AccessChange, Principal } from "@quorate/wire";
 import { decodeCommand, encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { ClientCommand, KvCommand } from "../../src/kv/commands/kv-command.ts";
-import { changeListOf } from "../../src/kv/commands/kv-command.ts";
+import type { BatchableChange } from "../../src/kv/commands/kv-command.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { ClusterClock } from "../../src/service/writes/cluster-clock.ts";
@@ -282,3 +282,7 @@ test("log entries include the caller's identity only from store format version 5
     ],
   ]);
 });
+
+function changeListOf(changes: readonly BatchableChange[]) {
+  return { kind: "changes", changes } as const;
+}

@@ -94,7 +94,7 @@ test("ReadEntries: compactly encoded transactions count toward the reply size li
   const envelope = { clusterTimeMs: 0, session: null };
   const change = { kind: "txn", transaction, ...envelope } as const;
   const batch = {
-    kind: "mixedChanges",
+    kind: "changes",
     changes: Array.from({ length: 1200 }, () => change),
   } as const;
   const { records, indexes } = read(

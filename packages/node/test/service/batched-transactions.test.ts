@@ -216,10 +216,10 @@ test("batched transactions: a batch encodes to its golden bytes and decodes back
   const head = "040100000000000000000000000029";
   const session = [2, 3, 1].map((number) => String(number).padStart(16, "0")).join("");
   const golden = `${head}0301020000000000000000${session}919403000000`;
-  const data = encodeCommand({ kind: "mixedChanges", changes: [change] });
+  const data = encodeCommand({ kind: "changes", changes: [change] });
   assert.equal(Buffer.from(data).toString("hex"), golden);
   assert.deepEqual(decodeCommand(data), {
-    kind: "mixedChanges",
+    kind: "changes",
     changes: [change],
     session: null,
     clusterTimeMs: 0,

@@ -122,7 +122,7 @@ export class WriteLedger {
     if (command?.kind === "maintain") {
       this.#autoCompactRevision = Math.max(this.#autoCompactRevision, command.compactRevision);
     }
-    if (command?.kind === "changes" || command?.kind === "mixedChanges") {
+    if (command?.kind === "changes") {
       this.#sessions.recordCommitted(entry, command);
       for (const [at, change] of command.changes.entries()) {
         this.#applyCommand(

@@ -54,8 +54,7 @@ export class AuthorizationChecker {
     this.#lastCheckedIndex = index;
     const command = decodeCommand(data);
     switch (command.kind) {
-      case "changes":
-      case "mixedChanges": {
+      case "changes": {
         const results = result.kind === "changes" ? result.results : [];
         for (const [at, change] of command.changes.entries()) {
           this.#checkAndApplyCommand(index, change, results[at] ?? result);

@@ -36,13 +36,3 @@ export type { BackupSource, ReadBackupOptions } from "./backup-file.ts";
 export { readBackupFile, storeBackupFile, writeBackupFile } from "./backup-file.ts";
 export type { BackupSummary } from "./backup-format.ts";
 export { FILE_KIND_BYTES, type FileKind, fileKindOf } from "./file-kind.ts";
-
-// Aliases for code that imports these exports by their names in version 0.3.
-export type {
-  CheckedLineage as CheckedHistory,
-  LaterLineage as LaterHistory,
-} from "./archive-job.ts";
-export {
-  lineageName as historyName,
-  parseLineageName as parseHistoryName,
-} from "./archive-layout.ts";

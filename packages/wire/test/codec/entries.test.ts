@@ -6,7 +6,6 @@ import fc from "fast-check";
 
 import type { LogEntry } from "../../src/index.ts";
 import {
-  checksumOfEnd,
   decodeEntries,
   DecodeError,
   encodeEntries,
@@ -149,15 +148,4 @@ test("log entry codec: arbitrary input either decodes or throws a DecodeError", 
     }),
     { numRuns: 500 },
   );
-});
-
-function largeEntry(sizeBytes: number, index = 1): LogEntry {
-  const data = Uint8Array.from({ length: sizeBytes }, (_, at) => (at * at + index) % 251);
-  return { ...ENTRY, index, data };
-}
-
-test("checksumOfEnd: computes the same CRC-32 as zlib for a suffix of a log entry's data", () => {
-  const entry = largeEntry(20_000);
-  const end = entry.data.subarray(10);
-  assert.equal(checksumOfEnd(entry, end), crc32(end));
 });

@@ -18,9 +18,8 @@ import type {
   EnvelopeToEncode,
   KeyChange,
   BatchableChange,
-  MixedChangeList,
 } from "./kv-command.ts";
-import { changeListOf, isValidKeySize, isValidValueSize } from "./kv-command.ts";
+import { isValidKeySize, isValidValueSize } from "./kv-command.ts";
 import { decodeVersion3, prepareVersion3, writeVersion3 } from "./store-command-codec.ts";
 
 const IF_REVISION_BYTES = 8;
@@ -58,11 +57,7 @@ export function encodeChange(change: Change, allocate: Allocate): Uint8Array {
  * @throws TypeError as {@link encodeChange} does.
  */
 export function encodeChanges(
-  {
-    changes,
-    clusterTimeMs,
-    allowsCompactCasEncoding,
-  }: (ChangeList | MixedChangeList) & EnvelopeToEncode,
+  { changes, clusterTimeMs, allowsCompactCasEncoding }: ChangeList & EnvelopeToEncode,
   allocate: Allocate,
 ): Uint8Array {
   const preparedChanges = changes.map((change) =>
@@ -171,7 +166,7 @@ export function decodeChanges(data: Uint8Array): DecodedCommand {
     }
     changes.push(change);
   }
-  return Object.assign(changeListOf(changes), { clusterTimeMs, session: null });
+  return { kind: "changes", changes, clusterTimeMs, session: null };
 }
 
 function decodeListItem(data: Uint8Array, from: number, end: number): DecodedCommand | null {

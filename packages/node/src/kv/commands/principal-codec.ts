@@ -87,7 +87,7 @@ export function decodeWithPrincipals(
   const command = decodeInner(data.subarray(commandStart));
   if (command.kind === "invalid") return command;
   const senders: readonly { principal?: Principal | null }[] =
-    command.kind === "changes" || command.kind === "mixedChanges" ? command.changes : [command];
+    command.kind === "changes" ? command.changes : [command];
   if (senders.length !== count) return MALFORMED;
   let offset = positionsOffset;
   for (const sender of senders) {

@@ -3,7 +3,6 @@ import { decodeCommand, encodeCommand } from "../../kv/commands/command-codec.ts
 import type {
   ChangeList,
   BatchableChange,
-  MixedChangeList,
   CommandEnvelope,
   DecodedCommand,
   KeyChange,
@@ -103,7 +102,7 @@ export class History {
   /** Records the next committed entry. Returns its changes if it is a batch, and otherwise none. */
   entryCommitted(entry: LogEntry): readonly BatchableChange[] {
     const command = entry.kind === "command" ? decodeCommand(entry.data) : null;
-    if (command?.kind === "changes" || command?.kind === "mixedChanges") {
+    if (command?.kind === "changes") {
       this.#changesCommitted(entry, command);
       return command.changes;
     }
@@ -111,10 +110,7 @@ export class History {
     return [];
   }
 
-  #changesCommitted(
-    entry: LogEntry,
-    command: (ChangeList | MixedChangeList) & CommandEnvelope,
-  ): void {
+  #changesCommitted(entry: LogEntry, command: ChangeList & CommandEnvelope): void {
     this.#changeCounts.set(entry.index, command.changes.length);
     this.sessions.recordCommitted(entry, command);
     for (const [at, change] of command.changes.entries()) {

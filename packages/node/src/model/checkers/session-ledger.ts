@@ -93,7 +93,6 @@ export class SessionLedger {
         }
         return false;
       case "changes":
-      case "mixedChanges":
       case "leaseKeepAlive":
       case "maintain":
       case "upgrade":

@@ -2,7 +2,7 @@ import type { Operation, Transaction } from "@quorate/wire";
 import type { Proposer } from "./proposer.ts";
 import type { ProposalOutcome } from "../../driver/driver-outcomes.ts";
 import type { RaftDriver } from "../../driver/raft-driver.ts";
-import { changeListOf, type BatchableChange } from "../../kv/commands/kv-command.ts";
+import type { BatchableChange } from "../../kv/commands/kv-command.ts";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
 import { isOneKey } from "../../kv/mvcc/key-range.ts";
 import { assert } from "../../raft/index.ts";
@@ -128,7 +128,7 @@ export class WriteBatcher<Waiter> {
     const done = (outcome: ProposalOutcome<KvResult>): void => this.#settleAll(waiters, outcome);
     if (changes.length === 1) {
       this.#proposer.propose(firstChange, firstChange.session, done, firstChange.principal);
-    } else this.#proposer.propose(changeListOf(changes), null, done);
+    } else this.#proposer.propose({ kind: "changes", changes }, null, done);
   }
 
   #settleAll(waiters: readonly Waiter[], outcome: ProposalOutcome<KvResult>): void {

@@ -32,7 +32,7 @@ function forceGeneralPath({ compare, success, failure }: Transaction): Transacti
 /** Also returns the positions of the entry's conditional writes among its changes. */
 function forceGeneralPaths(entry: LogEntry): { entry: LogEntry; positions: number[] } {
   const command = decodeCommand(entry.data);
-  if (command.kind !== "txn" && command.kind !== "mixedChanges") return { entry, positions: [] };
+  if (command.kind !== "txn" && command.kind !== "changes") return { entry, positions: [] };
   const positions: number[] = [];
   for (const [at, change] of (command.kind === "txn" ? [command] : command.changes).entries()) {
     if (change.kind !== "txn" || !isConditionalWrite(change.transaction)) continue;

@@ -159,7 +159,7 @@ test("history checker: expects a put with a lease to be refused if the lease exp
     const commands = [
       encodeCommand({ kind: "upgrade", level: 4 }),
       encodeCommand({ kind: "leaseGrant", leaseId: "1", ttlMs: 5000 }),
-      encodeCommand({ kind: "mixedChanges", changes }, { clusterTimeMs, session: null }),
+      encodeCommand({ kind: "changes", changes }, { clusterTimeMs, session: null }),
     ];
     for (const [at, data] of commands.entries()) {
       history.entryCommitted({ index: at + 1, term: 1, kind: "command", data });

@@ -59,15 +59,6 @@ function cacheChecksum(entry: LogEntry, checksum: number): number {
 }
 
 /**
- * Returns the CRC-32 of the second argument. The function's name, its unused `_entry` parameter and
- * its nullable return type remain only for compatibility with release 0.1. It never returns null.
- * Use `crc32` from `node:zlib` instead.
- */
-export function checksumOfEnd(_entry: LogEntry, bytes: Uint8Array): number | null {
-  return checksumOf(bytes);
-}
-
-/**
  * The checksum in an entry's record, which the log on disk also stores.
  * @throws EncodeError like {@link encodeEntries}.
  */
