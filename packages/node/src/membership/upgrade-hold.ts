@@ -1,6 +1,5 @@
 import type { Hello } from "@quorate/wire";
-import { NEWEST_LEVEL } from "../kv/primitives/features.ts";
-import type { StoreLevel } from "../kv/primitives/features.ts";
+import { BASE_LEVEL, NEWEST_LEVEL } from "../kv/primitives/features.ts";
 import type { PeerRows } from "../storage/directory/waiting-directory.ts";
 import type { NodeEnvironment } from "./replica.ts";
 import type { Roster } from "./roster.ts";
@@ -39,22 +38,8 @@ export class UpgradeHold {
   }
 
   get isHeld(): boolean {
-    const { store, config } = this.#node;
-    // A hold must not keep a newly created cluster from reaching the newest level. A store at level
-    // 1 is always new. A store at level 2 is either new and waiting for one of the initial members
-    // to start, or was written by release 0.1. Release 0.1 has no `auto-join` setting, so a level 2
-    // store is known to be new only if `auto-join` is set.
-    const isNewCluster = store.level <= (config.autoJoin ? 2 : 1);
-    return !isNewCluster && Math.min(this.blockedLevel, NEWEST_LEVEL) > store.level;
-  }
-
-  /**
-   * The level that the store will reach without an operator's action. If a client request uses a
-   * feature that the store's current level lacks, the request waits for the automatic upgrade only
-   * if this level has the feature.
-   */
-  get expectedLevel(): StoreLevel {
-    return this.isHeld ? this.#node.store.level : this.#node.roster.commonSupportedLevel();
+    const { level } = this.#node.store;
+    return level >= BASE_LEVEL && Math.min(this.blockedLevel, NEWEST_LEVEL) > level;
   }
 
   /**

@@ -114,7 +114,7 @@ export function finishUpgrade(
   done: ReplyCallback,
 ): void {
   const { driver, store, proposer } = node;
-  const { role, leaderId, origin } = driver.view();
+  const { role, leaderId } = driver.view();
   if (role !== "leader") {
     return done({ code: leaderId === null ? "noLeader" : "notLeader", leaderId });
   }
@@ -128,9 +128,6 @@ export function finishUpgrade(
   if (store.level === targetLevel) return done(reply);
   const refusal = checkMemberLevels(levelByMember, targetLevel) ?? node.disk.writeRefusal();
   if (refusal !== null) return done(refusal);
-  // An upgrade must wait until the cluster's unique id (`origin`) is committed. The leader will
-  // soon commit that id automatically, so tell the client to retry.
-  if (origin === null) return done({ code: "notReady" });
   if (dryRun) return done(reply);
   proposer.propose({ kind: "upgrade", level: targetLevel }, null, (outcome) => {
     if (outcome.kind === "applied") done(reply);

@@ -6,7 +6,7 @@ import type {
   Principal,
 } from "@quorate/wire";
 import { FRAME_BODY_MAX_BYTES } from "@quorate/wire";
-import { hasFeature } from "../kv/primitives/features.ts";
+import { BASE_LEVEL } from "../kv/primitives/features.ts";
 import type { ProposalOutcome } from "../driver/driver-outcomes.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import { EarlyRenewals } from "./early-renewals.ts";
@@ -136,7 +136,7 @@ export class LeaseRequests {
     const { driver, store } = this.#node;
     const { role, leaderId } = driver.view();
     if (role !== "leader") return { code: leaderId === null ? "noLeader" : "notLeader", leaderId };
-    return hasFeature(store, "mvcc") ? null : { code: "notUpgraded" };
+    return store.level < BASE_LEVEL ? { code: "notReady" } : null;
   }
 
   #scheduleBatch(delayMs: number): void {

@@ -260,7 +260,6 @@ test("log entries include the caller's identity only from store format version 5
       driver,
       new ClusterClock(
         () => 0,
-        { clusterTimeMs: 0, leaseCount: 0 },
         () => null,
       ),
       { level },

@@ -36,11 +36,8 @@ export class SimProposer {
       },
     };
     this.#member = member;
-    this.#proposer = new Proposer(
-      observedDriver,
-      networkedNode.clusterClock,
-      member.stateMachine,
-      () => member.process.nowMs(),
+    this.#proposer = new Proposer(observedDriver, networkedNode.clusterClock, () =>
+      member.process.nowMs(),
     );
     this.#batcher = new WriteBatcher(driver, this.#proposer, {
       checkDisk: () => null,

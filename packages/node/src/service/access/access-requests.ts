@@ -9,7 +9,7 @@ import type {
 import type { ProposalOutcome } from "../../driver/driver-outcomes.ts";
 import { checkChanges } from "../../kv/access/change-check.ts";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
-import { hasFeature } from "../../kv/primitives/features.ts";
+import { BASE_LEVEL } from "../../kv/primitives/features.ts";
 import type { ServiceDependencies } from "../member-parts.ts";
 import type { Refusal } from "../refusal.ts";
 import type { Caller, RequestContext } from "../request-context.ts";
@@ -108,22 +108,13 @@ export class AccessRequests {
     );
   }
 
-  /**
-   * Returns why this node cannot propose the changes now, or null if it can.
-   *
-   * The store level may be too low for access control. `upgradeHold.expectedLevel` is the level to
-   * which the cluster will upgrade automatically. If that version supports access control, the
-   * client is told to retry. Otherwise an operator must upgrade the cluster.
-   */
+  /** Returns why this node cannot propose the changes now, or null if it can. */
   #checkCanChange(changes: readonly AccessChange[]): Refusal | null {
-    const { driver, store, upgradeHold, disk } = this.#node;
+    const { driver, store, disk } = this.#node;
     const { role, leaderId } = driver.view();
     if (role !== "leader") return { code: leaderId === null ? "noLeader" : "notLeader", leaderId };
-    if (hasFeature(store, "access")) {
-      return this.#checkAuthAndTlsChanges(changes) ?? disk.writeRefusal();
-    }
-    if (!hasFeature({ level: upgradeHold.expectedLevel }, "access")) return { code: "notUpgraded" };
-    return { code: "notReady", message: "the cluster is still enabling users; retry shortly" };
+    if (store.level < BASE_LEVEL) return { code: "notReady" };
+    return this.#checkAuthAndTlsChanges(changes) ?? disk.writeRefusal();
   }
 
   #checkAuthAndTlsChanges(changes: readonly AccessChange[]): Refusal | null {

@@ -29,49 +29,31 @@ export function excessiveWorkRefusal(estimatedCost: number): Refusal {
 
 /**
  * Checks a transaction's operation count against the leader's `max-txn-ops` setting. Returns null
- * if the transaction may be proposed. The setting takes effect only once every member supports
- * transactions above the default limit (`supportsLongTransactions`). Until then, the default limit
- * applies.
+ * if the transaction may be proposed.
  */
 export function checkTransactionLength(
   transaction: Transaction,
   maxTxnOps: number,
-  supportsLongTransactions: boolean,
 ): Refusal | null {
   const defaultMax = LIMITS.transactionOperations.value;
-  const max = supportsLongTransactions ? maxTxnOps : defaultMax;
-  const isTooLong = transactionLength(transaction) > max;
+  const isTooLong = transactionLength(transaction) > maxTxnOps;
   // While the default operation limit applies, also limit how many values the encoded transaction
   // contains. A member on an older release cannot decode an entry with too many values, and would
   // skip it.
-  if (!isTooLong && (max > defaultMax || countEncodedValues(transaction) < BODY_VALUES_MAX)) {
+  if (!isTooLong && (maxTxnOps > defaultMax || countEncodedValues(transaction) < BODY_VALUES_MAX)) {
     return null;
   }
   const problem = isTooLong
-    ? `a transaction can have at most ${max} conditions, and as many operations in a branch`
+    ? `a transaction can have at most ${maxTxnOps} conditions, and as many operations in a branch`
     : "the transaction has too many nested operations";
-  const remedy = describeHowToRaiseLimit(
-    transactionLength(transaction),
-    maxTxnOps,
-    supportsLongTransactions,
-  );
+  const remedy = describeHowToRaiseLimit(transactionLength(transaction));
   return { code: "tooManyOperations", message: `${problem}: split it; ${remedy}` };
 }
 
-function describeHowToRaiseLimit(
-  length: number,
-  maxTxnOps: number,
-  supportsLongTransactions: boolean,
-): string {
+function describeHowToRaiseLimit(length: number): string {
   const highestSetting = LIMITS.longTransactionOperations.value;
   if (length > highestSetting) return `no setting allows more than ${highestSetting}`;
-  const raiseHint = `or raise the setting max-txn-ops, up to ${highestSetting}, on every member (for a local cluster: quorate up --max-txn-ops)`;
-  if (supportsLongTransactions) return raiseHint;
-  const upgradeHint =
-    "max-txn-ops takes effect once every member is upgraded and has been up, and a held upgrade is finished (quorate finish-upgrade)";
-  return maxTxnOps > LIMITS.transactionOperations.value
-    ? upgradeHint
-    : `${raiseHint}. ${upgradeHint}`;
+  return `or raise the setting max-txn-ops, up to ${highestSetting}, on every member (for a local cluster: quorate up --max-txn-ops)`;
 }
 
 /**
