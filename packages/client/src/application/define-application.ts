@@ -16,36 +16,13 @@ export function defineStateMachine<State extends object>(
   state: State,
   options: { readonly hashVersion?: number | undefined } = {},
 ): ApplicationDefinition<State> {
-  return defineFromState(state, options.hashVersion ?? 0, true);
-}
-
-/**
- * Like {@link defineStateMachine}, but the log holds the calls, and every member runs them. Handlers
- * must be deterministic. Change `hashVersion` in a release that adds a field to the state.
- *
- * @deprecated Editing a handler changes the results of past commands. Use {@link defineStateMachine}.
- * @throws TypeError if the state cannot be saved to a snapshot and restored unchanged.
- */
-export function defineApplication<State extends object>(
-  state: State,
-  options: { readonly hashVersion?: number | undefined } = {},
-): ApplicationDefinition<State> {
-  return defineFromState(state, options.hashVersion ?? 0, false);
-}
-
-function defineFromState<State extends object>(
-  state: State,
-  hashVersion: number,
-  logsEffects: boolean,
-): ApplicationDefinition<State> {
   const initialState = packData(state);
   if (isScalar(state) || dataKind(state) !== "Object") {
     throw new TypeError("the initial state must be a plain object, such as { count: 0 }");
   }
   const declaration = {
     initialState,
-    hashVersion,
-    logsEffects,
+    hashVersion: options.hashVersion ?? 0,
     command: new Map(),
     query: new Map(),
   };

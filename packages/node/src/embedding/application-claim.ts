@@ -1,5 +1,5 @@
 import { types } from "node:util";
-import { stateMachineCodeOf } from "@quorate/wire";
+import { SCREEN_COMMAND, stateMachineCodeOf } from "@quorate/wire";
 import type { AnyApplication } from "../kv/application.ts";
 import { loadCopy, saveCopy } from "../kv/application-copy.ts";
 import { answersQueries } from "../kv/application-query.ts";
@@ -12,6 +12,9 @@ const MUST_BE_SYNC_HINTS: Readonly<Record<string, string>> = {
   save: ", or a generator of chunks",
   load: ": to load asynchronously, replace it with loadChunks",
 };
+
+/** As in `apply(command, dryRun = false)`, which the context would turn on for the whole log. */
+const OWN_SECOND_PARAMETER = /^[^(]*\([^,()]*,\s*[\w$]+\s*=\s*(?:true|false|[!\d"'`+-])/u;
 
 const claimedApplications = new WeakSet<AnyApplication>();
 /**
@@ -91,6 +94,18 @@ export function validateApplication(application: AnyApplication): void {
     }
   }
   validateHashVersion(application);
+  if (SCREEN_COMMAND in methods && stateMachineCodeOf(application) === null) {
+    throw new TypeError(
+      "defineApplication is gone: change that word to defineStateMachine, and nothing else",
+    );
+  }
+  if (
+    OWN_SECOND_PARAMETER.test(String(methods["apply"]).replaceAll(/\/\/.*|\/\*[^]*?\*\//gu, ""))
+  ) {
+    throw new TypeError(
+      "the second parameter of application.apply is { index, timeMs }: remove its default, or the parameter",
+    );
+  }
 }
 
 function validateHashVersion({ hashVersion = 0 }: AnyApplication): void {

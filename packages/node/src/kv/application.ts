@@ -12,8 +12,6 @@ export interface Application {
    * Applies a committed command and returns the reply for its sender. The node passes a
    * {@link CommandContext} as the second argument, so you can declare `apply(command, { index,
    * timeMs })`. `context` is typed as a rest parameter only so that your own calls may omit it.
-   * One exception: if your second parameter defaults to a boolean, a number or a string, as in
-   * `apply(command, verbose = false)`, the node passes no context, and your default applies.
    */
   apply(command: Uint8Array, ...context: CommandContext[]): Uint8Array;
   /** Returns the whole state, for a snapshot. */

@@ -1,6 +1,5 @@
 import { hash } from "node:crypto";
 import { inspect, types } from "node:util";
-import { SCREEN_COMMAND } from "@quorate/wire";
 import type { Clock } from "../ports/clock.ts";
 import type { Chunks } from "../ports/state-machine.ts";
 import { TimeSlice } from "../ports/time-slice.ts";
@@ -11,9 +10,8 @@ import { ApplicationCost } from "./application-cost.ts";
 import type { ApplicationErrorCode } from "./application-error.ts";
 import { ApplicationError } from "./application-error.ts";
 import type { AnyApplication, CommandContext, StreamingApplication } from "./application.ts";
-import { takesContext } from "./apply-signature.ts";
 import type { ApplicationCommand, MachineEntry } from "./commands/kv-command.ts";
-import { isLoggedState, LoggedMachine } from "./logged-machine.ts";
+import { LoggedMachine } from "./logged-machine.ts";
 
 const NEEDS_STATE_MACHINE =
   "the cluster has moved to defineStateMachine, which cannot be undone: start this node with a module that uses it";
@@ -44,7 +42,6 @@ export class HostedApplication {
   readonly #closeController = new AbortController();
   #loading: Promise<void> | null = null;
   readonly #application: AnyApplication;
-  readonly #takesContext: boolean;
   readonly #costTracker: ApplicationCost;
   /** The index of the command that is being applied. */
   #applyingIndex = 0;
@@ -61,8 +58,6 @@ export class HostedApplication {
     this.#costTracker = cost;
     this.#application = application;
     this.machine = application instanceof LoggedMachine ? application : null;
-    // oxlint-disable-next-line typescript/unbound-method -- Only its source is read.
-    this.#takesContext = takesContext(application.apply);
   }
 
   get hashVersion(): number {
@@ -74,8 +69,8 @@ export class HostedApplication {
   }
 
   /** What the log holds for a typed state machine. Null for the interface of bytes. */
-  get logged(): "calls" | "moving" | "effects" | null {
-    if (this.machine === null) return SCREEN_COMMAND in this.#application ? "calls" : null;
+  get logged(): "moving" | "effects" | null {
+    if (this.machine === null) return null;
     return this.machine.version > 0 ? "effects" : "moving";
   }
 
@@ -106,30 +101,15 @@ export class HostedApplication {
   apply(command: Uint8Array, context: CommandContext): Uint8Array | null {
     this.#cachedHash = null;
     this.changeCount += 1;
-    const contextArgs = this.#takesContext ? [context] : [];
     this.#applyingIndex = context.index;
     return this.#costTracker.measureCommand(() => {
       // Pass a copy: the command is a view of the log entry, which may still have to be stored and
       // sent to followers.
       const reply = this.#callGuarded("apply", () =>
-        this.#application.apply(unpooledCopy(command), ...contextArgs),
+        this.#application.apply(unpooledCopy(command), context),
       );
       return types.isUint8Array(reply) ? new Uint8Array(reply) : null;
     });
-  }
-
-  /**
-   * Validates a command before it is proposed, and returns the bytes to propose. An application
-   * that declares named commands has a validator, stored under the symbol `SCREEN_COMMAND`. For any
-   * other application, `command` is returned unchanged. The state is not read, so this may be
-   * called during a load.
-   */
-  validateCommand(command: Uint8Array): Uint8Array {
-    if (this.machine !== null) return this.machine.screenCall(command);
-    const application = this.#application as {
-      [SCREEN_COMMAND]?: (call: Uint8Array) => Uint8Array;
-    };
-    return application[SCREEN_COMMAND]?.(command) ?? command;
   }
 
   /** Captures the state. The caller must release the result. */
@@ -243,9 +223,6 @@ export class HostedApplication {
       const joiner = new ChunkJoiner();
       for await (const chunk of chunks) joiner.add(chunk);
       const state = joiner.take();
-      if (this.logged === "calls" && isLoggedState(state)) {
-        throw (this.#failure ??= new ApplicationError("load", NEEDS_STATE_MACHINE));
-      }
       this.#callGuarded("load", () => application.load(state));
       return;
     }

@@ -129,14 +129,6 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#application !== null;
   }
 
-  /**
-   * Lets the application validate a command, and returns the bytes to propose. An application that
-   * takes raw bytes has no validator, so `command` is then returned unchanged.
-   */
-  screenCommand(command: Uint8Array): Uint8Array {
-    return this.#application?.validateCommand(command) ?? command;
-  }
-
   get machine(): HostedApplication["machine"] {
     return this.#application?.machine ?? null;
   }

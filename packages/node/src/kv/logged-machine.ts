@@ -1,5 +1,5 @@
 import { crc32 } from "node:zlib";
-import { packData, SCREEN_COMMAND, stateMachineCodeOf, unpackData } from "@quorate/wire";
+import { packData, stateMachineCodeOf, unpackData } from "@quorate/wire";
 import type { HandlerRunner } from "../handlers/handler-runner.ts";
 import { decodeOutcome } from "../handlers/outcome.ts";
 import { StateJournal } from "../handlers/state-journal.ts";
@@ -12,8 +12,7 @@ import type {
 import type { MachineEntry } from "./commands/kv-command.ts";
 
 /** The instance that a module of `defineStateMachine` creates. It replays logged calls. */
-export type CallReplayer = Application &
-  QueryHandler & { [SCREEN_COMMAND]?: (call: Uint8Array) => Uint8Array };
+export type CallReplayer = Application & QueryHandler;
 
 /**
  * A saved state is the chunk `MAGIC | SavedHeader`, and then chunks whose bytes are the image, the
@@ -117,10 +116,6 @@ export class LoggedMachine implements StreamingApplication, QueryHandler {
   apply(call: Uint8Array, context: CommandContext): Uint8Array {
     this.#replayedImage = null;
     return this.#requireReplayer().apply(call, context);
-  }
-
-  screenCall(call: Uint8Array): Uint8Array {
-    return this.#replayer?.[SCREEN_COMMAND]?.(call) ?? call;
   }
 
   query(call: Uint8Array): Uint8Array | null | undefined {

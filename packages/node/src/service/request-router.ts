@@ -363,7 +363,7 @@ export class RequestRouter {
     const refusal =
       this.#node.disk.writeRefusal() ?? this.#checkQuota(request) ?? this.#checkDiskSpace(request);
     if (refusal !== null) reply(errorReply(this.#node, request.requestId, refusal));
-    else if (request.type === "Apply" && this.#commands?.logsCalls === false) {
+    else if (request.type === "Apply" && this.#commands !== null) {
       const command = this.#writes.toMachineCommand(request, reply, context, caller);
       if (command !== null) this.#commands.add(command);
     } else this.#writes.write(request, reply, context.mayShareLogEntries, caller.principal);

@@ -32,6 +32,3 @@ export function stateMachineCodeOf(application: unknown): StateMachineCode | nul
   const instance = Object(application) as { [STATE_MACHINE_CODE]?: StateMachineCode };
   return instance[STATE_MACHINE_CODE] ?? null;
 }
-
-export const DEFINE_APPLICATION_WARNING =
-  "defineApplication is deprecated, because editing a handler changes the results of past commands: replace it with defineStateMachine (docs/guides/state-machine.md)";
