@@ -6,7 +6,6 @@ import { Testbed } from "../etcd/testbed.ts";
 import { guideBlocks } from "./guide.ts";
 import { Kubelet } from "./kubelet.ts";
 import { Kubectl, PROGRAMS, startKubernetes } from "./kubernetes-cluster.ts";
-import { proveMigration } from "./kubernetes-migration.ts";
 import { report } from "./terminal.ts";
 import { WRITE_TIMEOUT_MS, Writer } from "./writer.ts";
 
@@ -58,7 +57,6 @@ export async function proveKubernetes(folder: string, basePort: number): Promise
   await terminal.type("kubectl exec prod-0 -- quorate get shop/motto --timeout 1m | grep open");
   report("ok", "a backup is restored");
   assert.equal([...blocks.values()].flat().length, hasPolicies ? 0 : 1, "blocks were not run");
-  await proveMigration(terminal, context.kubectl, kubelet);
   await withTwoNodes(context);
   report("skipped", "a kubelet, a container engine, kube-proxy and DNS: the proof plays them");
 }

@@ -18,7 +18,6 @@ import { caPathOf } from "../local-cluster/folders/stored-cluster.ts";
 import { CommandError } from "../shell/errors.ts";
 import { recordedChecksum, computeChecksum, withChecksum } from "./checksum-line.ts";
 import { CONFIG_FILE, type GeneratedFile, KEY_FILE, type PlannedNode } from "./deployment.ts";
-import { isUneditedLegacyFile } from "./released-files.ts";
 
 export interface WrittenFile {
   readonly path: string;
@@ -143,10 +142,7 @@ export class DeploymentFolder {
     const isCurrent = [recordedChecksum(existingText), computeChecksum(existingText)].includes(
       computeChecksum(file.text),
     );
-    return (
-      (!isCurrent || file.contradictsFlags?.(existingText) === true) &&
-      this.#isEdited(file.path, existingText)
-    );
+    return (!isCurrent || file.contradictsFlags?.(existingText) === true) && isEdited(existingText);
   }
 
   /**
@@ -177,18 +173,6 @@ export class DeploymentFolder {
     }
     if (existingText !== null && recordedChecksum(existingText) === checksum) return kept;
     return this.#createOrReplace(path, withChecksum(file));
-  }
-
-  /**
-   * Whether the user has edited a generated file. Release 0.2.0 recorded no checksum, so a file
-   * without one is compared with what that release generated.
-   */
-  #isEdited(path: string, text: string): boolean {
-    const checksum = recordedChecksum(text);
-    if (checksum !== null) return checksum !== computeChecksum(text);
-    const { settings, nodes, keyOwner } = this;
-    const deployment = { clusterId: this.#clusterId, nodes, etcdPort: null };
-    return !isUneditedLegacyFile(path, text, { deployment, settings: settings ?? {}, keyOwner });
   }
 
   #createOrReplace(name: string, text: string, makesBackup = true): WrittenFile {
@@ -237,4 +221,9 @@ export class DeploymentFolder {
       try: ["--dir OTHER"],
     });
   }
+}
+
+/** A file without a checksum counts as edited. */
+function isEdited(text: string): boolean {
+  return recordedChecksum(text) !== computeChecksum(text);
 }

@@ -43,10 +43,7 @@ status_has() { printf %s "$status" | grep -Eq "$1"; }
 # A pod counts as ready for some seconds after its node has failed, so ask the cluster too.
 is_healthy() {
   all_ready || { kube get pods -l "app.kubernetes.io/instance=$name"; return 1; }
-  admin status --wait healthy --timeout 10s && return
-  # The command of 0.2.0 takes a filling store for a fault. Accept that if it is the only one.
-  read_status && status_has '"health":"degraded","reasons":\["thestoreis[0-9]+%full[^"]*"\]' &&
-    ! status_has '"behind":"[1-9]|"memberRole":"(staging|leaving)"'
+  admin status --wait healthy --timeout 10s
 }
 
 # Whether there is a quorum without this unready pod, whose node may have just come back. A node that lags or
@@ -102,13 +99,7 @@ while [ "$number" -lt "$count" ]; do
   number=$((number + 1))
 done`;
 
-const ROLLOUT_STEPS = String.raw`# Not every kind of apply removes these fields of 0.2.0, and they exclude the new ones.
-if [ "$(field "$set" '{.spec.updateStrategy.type}')" != OnDelete ]; then
-  budget=$(kube get "pdb/$name" --ignore-not-found -o name)
-  [ -z "$budget" ] || kube patch "$budget" --type=merge -p '{"spec":{"maxUnavailable":null}}'
-  kube patch "$set" --type=merge -p '{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null}}}'
-fi
-if [ "$count" -lt "$running" ]; then
+const ROLLOUT_STEPS = String.raw`if [ "$count" -lt "$running" ]; then
   generation=$(field "$set" '{.metadata.generation}')
   kube patch "$set" --type=merge -p \
     '{"metadata":{"annotations":{"${SHRINK_ANNOTATION}":"'"$generation"'"}},"spec":{"replicas":'"$count"'}}'

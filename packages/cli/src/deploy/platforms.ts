@@ -43,7 +43,6 @@ import {
   disableCommand,
   installAndStartCommands,
   httpPortOf,
-  leftoverUnitWarnings,
   findNodesWithNamedUnits,
   assignEtcdPorts,
   portOf,
@@ -176,7 +175,7 @@ function hostsPlatform(
     readdressedNodes: changes.rollingRestarts,
     restartCommands: (node) => installAndStartCommands(target, [node], "restart"),
     stopCommand: (node) => disableCommand(node, previousDeployment),
-    warnings: () => [...outageWarnings(changes), ...leftoverUnitWarnings(deployment, read)],
+    warnings: () => outageWarnings(changes),
     etcdEndpoints: etcdUrls(deployment, ({ name }) => etcdPorts.get(name) ?? deployment.etcdPort),
     adminCommand: `${program} --config ${quotedPathIn(folder, CONFIG_FILE)}`,
   };

@@ -59,22 +59,6 @@ export function findNodesWithNamedUnits(
 }
 
 /**
- * Warns about named unit files that release 0.2.0 left in the output folder for nodes that should
- * now use the shared unit. The generator cannot tell which of the two units the host really runs.
- */
-export function leftoverUnitWarnings(
-  deployment: Deployment,
-  readFile: (path: string) => string | null,
-): string[] {
-  return deployment.nodes.flatMap((node) => {
-    const file = `quorate-${node.name}.service`;
-    return unitName(node, deployment) === SHARED_UNIT && readFile(file) !== null
-      ? `the steps assume that ${node.name} runs as quorate.service: if so, delete ${file}; if it still runs that unit, create an empty ${file}.new, and update again`
-      : [];
-  });
-}
-
-/**
  * The HTTP port for a node's metrics and health probes. A node with a named unit gets its main port
  * plus a fixed offset, or the next free port. The offset keeps the HTTP port stable when other
  * nodes are added or removed.

@@ -265,13 +265,9 @@ export class Auth {
       const remainingLimits = trackRemainingLimits(this.#calls.context.platform.stack, limits);
       const client = await this.#findPlaintextClient(limits);
       if (client !== null) {
-        const messageSuffix = `plaintext clients, such as ${client}: give them credentials`;
-        // Without `force`, only warn: programs written for release 0.3 do not pass that option, and
-        // expect the change to succeed.
-        if (passedOptions.get("force") === false) {
-          throw invalidError(`requiring TLS would lock out ${messageSuffix}, or pass force`);
-        }
-        this.#calls.context.platform.warn?.(`requiring TLS locks out ${messageSuffix}`);
+        throw invalidError(
+          `requiring TLS would lock out plaintext clients, such as ${client}: give them credentials, or pass force`,
+        );
       }
       limits = remainingLimits();
     }
