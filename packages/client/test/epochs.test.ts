@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
-import { type Epoch, HISTORY_CAPABILITY, STORE_CAPABILITY } from "@quorate/wire";
+import { type Epoch, HISTORY_CAPABILITY } from "@quorate/wire";
 import { QuorateClient } from "@quorate/client/lib";
 import { GENEROUS_TIMEOUT_MS } from "../../testkit/src/manual-time.ts";
 import { cluster } from "./scripted-node.ts";
@@ -13,7 +13,7 @@ const SECOND: Epoch = { number: 2, id: 22, revision: 0 };
 async function setUp(t: TestContext) {
   const nodes = await cluster(t, 2);
   for (const node of nodes.nodes) {
-    node.capabilities = [STORE_CAPABILITY, HISTORY_CAPABILITY];
+    node.capabilities = ["etcd-store", HISTORY_CAPABILITY];
     node.hello = { origin: "o", epochs: [FIRST] };
   }
   const { endpoints } = nodes;

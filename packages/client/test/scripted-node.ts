@@ -8,7 +8,6 @@ import type {
   NodeStatus,
   RequestErrorCode,
 } from "@quorate/wire";
-import { STORE_CAPABILITY } from "@quorate/wire";
 import { type Connection, listen, type Listener } from "@quorate/wire/net";
 import { helloFrom } from "../../testkit/src/peers.ts";
 import { GENEROUS_TIMEOUT_MS } from "../../testkit/src/manual-time.ts";
@@ -22,7 +21,7 @@ export class ScriptedNode {
   readonly requests: ClientRequest[] = [];
   readonly connections: Connection[] = [];
   /** The capabilities in its hello. The default is those of a current node. */
-  capabilities: readonly string[] = [STORE_CAPABILITY];
+  capabilities: readonly string[] = ["etcd-store"];
   clusterId = "c1";
   /** More fields of its hello. */
   hello: Partial<Hello> = {};

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import {
   type ApplicationClient,
-  defineApplication,
   defineStateMachine,
   type QuorateClient,
 } from "@quorate/client/lib";
@@ -21,9 +20,8 @@ interface Module {
 
 const DURATIONS_MS: Readonly<Record<string, number>> = { slow: 3000, endless: Infinity };
 
-function defineList({ logsCalls = false, suffix = "" }: Module) {
-  const define = logsCalls ? defineApplication : defineStateMachine;
-  return define({ items: [] as string[] })
+function defineList({ suffix = "" }: Module) {
+  return defineStateMachine({ items: [] as string[] })
     .command("add", String, ({ items }, item) => items.push(item + suffix))
     .command("fill", Number, ({ items }, sizeBytes) => items.push("x".repeat(sizeBytes)))
     .command("claim", Number, ({ items }, sizeBytes) => items.push("x".repeat(sizeBytes)), {

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { defineApplication, RefusalError } from "@quorate/client/lib";
+import { defineStateMachine, RefusalError } from "@quorate/client/lib";
 import { z } from "zod";
 import { test } from "./scene.ts";
 
-const jobQueue = defineApplication({ waiting: [] as number[] })
+const jobQueue = defineStateMachine({ waiting: [] as number[] })
   .command("add", z.object({ job: z.number() }), ({ waiting }, { job }) => {
     if (waiting.includes(job)) throw new RefusalError("duplicate", `${job} is waiting`);
     return waiting.push(job);

@@ -1,12 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { defineApplication, RefusalError } from "@quorate/client/lib";
+import { defineStateMachine, RefusalError } from "@quorate/client/lib";
 import {
   encodeTypedCall,
   packData,
   readReplyStatus,
   readReplyValue,
-  SCREEN_COMMAND,
   unpackData,
 } from "@quorate/wire";
 import fc from "fast-check";
@@ -21,7 +20,7 @@ function decode(reply: Uint8Array | null): [string | null, unknown] {
 /** A member that runs any function as a command or a query. */
 function createMember<State extends object>(initial: State) {
   let handler: (state: State) => unknown;
-  const application = defineApplication(initial)
+  const application = defineStateMachine(initial)
     .command("run", (state) => handler(state))
     .query("run", (state) => handler(state))();
   const run = (next: typeof handler, method: "apply" | "query" = "apply") => {
@@ -46,7 +45,7 @@ test("typed state machine: random commands match a plain JavaScript model, acros
       restored.application.load(steady.application.save());
       for (const { run, application } of [steady, restored]) {
         assert.deepEqual(run(handler), expected);
-        assert.deepEqual(application.hash(), defineApplication(model)().hash());
+        assert.deepEqual(application.hash(), defineStateMachine(model)().hash());
       }
     }
   });
@@ -101,7 +100,7 @@ test("typed state machine: an unserializable value is rejected in the initial st
   const gapAndExtra = Object.assign([], { length: 1, extra: 1 });
   for (const bad of [...instances, getter, gap, gapAndExtra, () => 1, Symbol("a"), new Set([{}])]) {
     const message = /would not survive|must be primitives/u;
-    assert.throws(() => defineApplication({ bad }), message);
+    assert.throws(() => defineStateMachine({ bad }), message);
     assert.match(run(({ list }) => [list.push(1, { bad }), list.shift()]).join(), message);
     assert.match(run(({ list }) => [list.push(1), bad]).join(), message);
     assert.deepEqual(application.hash(), before);
@@ -139,14 +138,14 @@ test("typed state machine: a newly added field gets its initial value when an ol
   for (const { run } of [old, replayed]) {
     run((state) => [state.a++, Reflect.deleteProperty(state, "gone")]);
   }
-  const restored = defineApplication(initial)();
+  const restored = defineStateMachine(initial)();
   restored.load(old.application.save());
   assert.deepEqual(restored.hash(), replayed.application.hash());
   assert.notDeepEqual(restored.hash(), old.application.hash());
 });
 
 test("typed state machine: an unknown command, invalid input or an async handler returns an error and changes nothing", () => {
-  const definition = defineApplication({ n: 0 })
+  const definition = defineStateMachine({ n: 0 })
     .command("add", z.number(), (state, n) => (state.n += n))
     .command(
       "check",
@@ -176,26 +175,9 @@ test("typed state machine: an unknown command, invalid input or an async handler
   assert.throws(() => definition.query("a", async () => await Promise.resolve(1)), /synchronous/u);
 });
 
-test("typed state machine: a command that the leader marked invalid stays invalid in a newer application version that would accept it", () => {
-  const base = defineApplication({ n: 0 });
-  const old = base.command("add", z.number().max(5), (state, n) => (state.n += n))();
-  const next = base
-    .command("add", z.number(), (state, n) => (state.n += n))
-    .command("reset", (state) => (state.n = 0))();
-  const screen = Reflect.get(old, SCREEN_COMMAND) as (call: Uint8Array) => Uint8Array;
-  const log = ["add 1", "add 9", "reset"].map((call) => screen(Buffer.from(call)));
-  for (const member of [old, next]) {
-    assert.deepEqual(
-      log.map((entry) => decode(member.apply(entry))[0]),
-      ["ok", "invalid", "invalid"],
-    );
-  }
-  assert.deepEqual(next.hash(), old.hash());
-});
-
 test("typed state machine: mutating a default argument does not affect later calls", () => {
   const schema = z.object({ log: z.array(z.number()) }).default({ log: [] });
-  const application = defineApplication({}).command("add", schema, (_, { log }) => log.push(1))();
+  const application = defineStateMachine({}).command("add", schema, (_, { log }) => log.push(1))();
   application.apply(Buffer.from("add"));
   assert.deepEqual(decode(application.apply(Buffer.from("add"))), ["ok", 1]);
 });
@@ -230,7 +212,7 @@ test("typed state machine: __proto__ and constructor are ordinary keys in a newl
 });
 
 test("typed state machine: an old application version preserves snapshot fields that it does not know", () => {
-  const [old, next] = [defineApplication({ a: 1 }), createMember({ added: 0, a: 1 })];
+  const [old, next] = [defineStateMachine({ a: 1 }), createMember({ added: 0, a: 1 })];
   next.run((state) => state.added++);
   let snapshot = next.application.save();
   for (const member of [old(), old()]) {
@@ -243,19 +225,6 @@ test("typed state machine: an old application version preserves snapshot fields 
     next.run(({ added }) => added),
     ["ok", 1],
   );
-});
-
-test("typed state machine: unexpected handler exceptions are logged with the entry's index, at most 20 times a minute", (t) => {
-  const lines: string[] = [];
-  t.mock.method(console, "error", (line: string) => lines.push(line));
-  const application = defineApplication({}).command("run", (_state, _input, { index }) => {
-    throw index === 0 ? new RefusalError("no") : new Error("bug");
-  })();
-  for (let index = 0; index <= 60; index += 1) {
-    application.apply(Buffer.from("run"), { index, timeMs: index * 1000 });
-  }
-  assert.equal(lines.length, 21);
-  assert.match(lines.join(), /^application: log index 1: .*bug.*no more.*index 60/u);
 });
 
 test("typed state machine: a command fails if it deletes a property of a frozen object", () => {

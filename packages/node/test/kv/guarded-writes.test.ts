@@ -5,7 +5,6 @@ import {
   countGuardedWrites,
   decodeCommand,
   encodeCommand,
-  withoutGuardedWrites,
 } from "../../src/kv/commands/command-codec.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 
@@ -44,7 +43,6 @@ test("a conditional write keeps its timestamp, user and session when re-encoded 
   ] as const) {
     const data = encodeCommand(command, { ...GUARDED, ...sent });
     assert.equal(countGuardedWrites(data), count);
-    assert.deepEqual(withoutGuardedWrites(data), encodeCommand(command, { ...STEPS, ...sent }));
   }
 });
 

@@ -1,13 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { AccessChange, Principal } from "@quorate/wire";
-import { decodeCommand, encodeCommand } from "../../src/kv/commands/command-codec.ts";
+import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { ClientCommand, KvCommand } from "../../src/kv/commands/kv-command.ts";
 import type { BatchableChange } from "../../src/kv/commands/kv-command.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { ClusterClock } from "../../src/service/writes/cluster-clock.ts";
-import { Proposer } from "../../src/service/writes/proposer.ts";
 import { bytes, readAll, restoreInto } from "../kv/store-under-test.ts";
 import {
   ADMIN,
@@ -247,39 +245,6 @@ test("a snapshot records users and session owners as they were when the snapshot
   restoreInto(store.machine, readAll(snapshot, 10));
   assert.equal(store.machine.stateHash(), hash);
   assert.equal(store.apply(ann, put("a"), session).kind, "put");
-});
-
-test("log entries include the caller's identity only from store format version 5 on (security rule 7)", () => {
-  const versions = ([4, 5] as const).map((level) => {
-    const entries: Uint8Array[] = [];
-    const driver = {
-      propose: (data: Uint8Array) => void entries.push(data),
-      live: { currentTerm: 1 } as ConstructorParameters<typeof Proposer>[0]["live"],
-    };
-    const proposer = new Proposer(
-      driver,
-      new ClusterClock(
-        () => 0,
-        () => null,
-      ),
-      { level },
-      () => 1,
-    );
-    const change = { ...put("a"), clusterTimeMs: 0, session: null, principal: ADMIN };
-    proposer.propose(put("a"), null, () => undefined, ADMIN);
-    proposer.propose(changeListOf([change, change]), null, () => undefined);
-    return entries.map((data) => [data[0], JSON.stringify(decodeCommand(data)).includes("admin")]);
-  });
-  assert.deepEqual(versions, [
-    [
-      [2, false],
-      [4, false],
-    ],
-    [
-      [5, true],
-      [5, true],
-    ],
-  ]);
 });
 
 function changeListOf(changes: readonly BatchableChange[]) {

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Hello, NodeId, Origin } from "@quorate/wire";
-import { configurationOf, ORIGIN_CAPABILITY } from "@quorate/wire";
+import { configurationOf } from "@quorate/wire";
 import { OriginProposer } from "../../src/membership/origin-proposer.ts";
 import { viewOf } from "../model/checkers/view-of.ts";
 
 type Answer = Pick<Hello, "incarnation" | "capabilities" | "origin">;
 
-const SUPPORTS_ORIGIN: Answer = { incarnation: "data", capabilities: [ORIGIN_CAPABILITY] };
+const SUPPORTS_ORIGIN: Answer = { incarnation: "data", capabilities: ["origin"] };
 const VOTERS = configurationOf({ voters: ["n1", "n2"], learners: ["n3"] });
 const LEADER = viewOf({ role: "leader", configuration: VOTERS });
 

@@ -4,12 +4,9 @@ import type { ClientReply, NodeEvent } from "@quorate/wire";
 import { NEWEST_LEVEL } from "../../src/kv/primitives/features.ts";
 import {
   ACCESS_CAPABILITY,
-  BATCHES_CAPABILITY,
   HISTORY_CAPABILITY,
   LARGE_REVISIONS_CAPABILITY,
-  LARGE_VALUES_CAPABILITY,
   KEY_MAX_BYTES,
-  ORIGIN_CAPABILITY,
   VALUE_MAX_BYTES,
 } from "@quorate/wire";
 import { ConnectionError } from "@quorate/wire/net";
@@ -312,12 +309,12 @@ test("server: a handshake with the wrong cluster, node or sender is refused with
   const { nodeId } = server.status();
   const origin = {
     capabilities: [
-      ORIGIN_CAPABILITY,
+      "origin",
       HISTORY_CAPABILITY,
-      BATCHES_CAPABILITY,
+      "batches",
       ACCESS_CAPABILITY,
       LARGE_REVISIONS_CAPABILITY,
-      LARGE_VALUES_CAPABILITY,
+      "large-values",
     ],
     newestLevel: NEWEST_LEVEL,
     isEmpty: true,

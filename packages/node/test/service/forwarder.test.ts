@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ClientReply, ClientRequest, WireMessage } from "@quorate/wire";
-import { clientHello, FRAGMENTS_CAPABILITY, STORE_CAPABILITY } from "@quorate/wire";
+import { clientHello, FRAGMENTS_CAPABILITY } from "@quorate/wire";
 import type { Connection } from "@quorate/wire/net";
 import { listen } from "@quorate/wire/net";
 import { MemoryBudget } from "../../src/budget/memory-budget.ts";
@@ -14,7 +14,7 @@ import { viewOf } from "../model/checkers/view-of.ts";
 /** A forwarder, and a leader that records requests and never replies. */
 async function setUp({
   bootId = "boot",
-  capabilities = [STORE_CAPABILITY, FRAGMENTS_CAPABILITY],
+  capabilities = ["etcd-store", FRAGMENTS_CAPABILITY],
 } = {}) {
   const network = new SimulatedNetwork();
   const received: WireMessage[] = [];

@@ -57,7 +57,6 @@ export class Leader {
         live: view,
       },
       this.#clusterClock,
-      this.store,
       () => 1,
     );
     this.#options = {

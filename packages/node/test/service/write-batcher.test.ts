@@ -37,7 +37,7 @@ class Leader {
     const beforeNextBatch = (then: () => void): void => void this.#beforeNextBatch.push(then);
     this.batcher = new WriteBatcher(
       { beforeNextBatch },
-      new Proposer({ propose, live }, { level: 5 }, () => 1),
+      new Proposer({ propose, live }, clock, () => 1),
       {
         checkDisk: () => null,
         refuse: () => assert.fail("the disk takes writes"),

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Hello, HelloRefusalCode, NodeId } from "@quorate/wire";
-import { configurationOf, ORIGIN_CAPABILITY } from "@quorate/wire";
+import { configurationOf } from "@quorate/wire";
 import { CopyCheck } from "../../src/membership/copy-check.ts";
 import { BootstrapPeers } from "../../src/transport/bootstrap-peers.ts";
 import type { KnownMembers, PeerBoot } from "../../src/transport/peer-admission.ts";
@@ -89,7 +89,7 @@ test("admission: a wiped initial member is refused even by a node that never con
   const memory = new AdmittingNode();
   const founders = [{ id: "n2", incarnation: "i2" }];
   memory.members = { ...MEMBERS, origin: { id: "ours", founders } };
-  const fresh = { capabilities: [ORIGIN_CAPABILITY], isEmpty: true };
+  const fresh = { capabilities: ["origin"], isEmpty: true };
   assert.equal(await memory.codeOf({ ...fresh, incarnation: "i7" }), "wrongIncarnation");
   assert.equal(await memory.codeOf({ ...fresh, incarnation: "i2" }), null);
   assert.equal(await memory.codeOf({ ...fresh, from: "n3", incarnation: "i3" }), null);
@@ -158,7 +158,7 @@ test("admission: a node waiting to be added admits peers of its own cluster only
 // Rules: 38
 test("admission: once an empty node has joined a cluster, it refuses peers from other clusters, even after a restart", async () => {
   const memory = new AdmittingNode();
-  const shows = (origin: string): Partial<Hello> => ({ origin, capabilities: [ORIGIN_CAPABILITY] });
+  const shows = (origin: string): Partial<Hello> => ({ origin, capabilities: ["origin"] });
   memory.members = { ...MEMBERS, configuration: configurationOf({ voters: [] }), isEmpty: true };
   assert.equal(await memory.codeOf(shows("theirs")), null);
   assert.equal(memory.admission.joinedOriginId, null, "a peer that only calls sends no entries");
@@ -182,7 +182,7 @@ test("admission: a bootstrapping node refuses a peer if the two disagree on any 
     news += 1;
   });
   const knows = (...pairs: [NodeId, string][]): Partial<Hello> => ({
-    capabilities: [ORIGIN_CAPABILITY],
+    capabilities: ["origin"],
     acquaintances: pairs.map(([id, incarnation]) => ({ id, incarnation })),
   });
   assert.equal(await memory.codeOf(knows(["n2", "i2"], ["n3", "i3"])), null);

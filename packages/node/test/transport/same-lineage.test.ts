@@ -3,12 +3,9 @@ import { test } from "node:test";
 import type { Hello } from "@quorate/wire";
 import {
   ACCESS_CAPABILITY,
-  BATCHES_CAPABILITY,
   configurationOf,
   HISTORY_CAPABILITY,
   LARGE_REVISIONS_CAPABILITY,
-  LARGE_VALUES_CAPABILITY,
-  ORIGIN_CAPABILITY,
 } from "@quorate/wire";
 import type { OwnLog } from "../../src/transport/same-lineage.ts";
 import { checkLineage, checkNewMember } from "../../src/transport/same-lineage.ts";
@@ -33,7 +30,7 @@ const ALONE: OwnLog = { ...WITHOUT_ORIGIN, configuration: configurationOf({ vote
 
 /** The hello of a peer that has entries and reports no origin. */
 function peer(from: string, changes: Partial<Hello> = {}): Hello {
-  const capabilities = [ORIGIN_CAPABILITY];
+  const capabilities = ["origin"];
   return clientHello({
     role: "peer",
     clusterId: "same",
@@ -132,15 +129,15 @@ test("cluster identity: a new member must be empty or have data from this cluste
 
 test("admission: a member that does not support the store's format version is refused", () => {
   const codesAt = (level: number): (string | null)[] =>
-    [[], [HISTORY_CAPABILITY], [HISTORY_CAPABILITY, BATCHES_CAPABILITY]].map((more) => {
-      const hello = peer("n2", { origin: "ours", capabilities: [ORIGIN_CAPABILITY, ...more] });
+    [[], [HISTORY_CAPABILITY], [HISTORY_CAPABILITY, "batches"]].map((more) => {
+      const hello = peer("n2", { origin: "ours", capabilities: ["origin", ...more] });
       return codeOf({ ...WITH_ORIGIN, level }, hello);
     });
   assert.deepEqual(codesAt(2), [null, null, null]);
   assert.deepEqual(codesAt(3), ["protocolVersion", null, null]);
   assert.deepEqual(codesAt(4), ["protocolVersion", "protocolVersion", null]);
   assert.deepEqual(codesAt(5), ["protocolVersion", "protocolVersion", "protocolVersion"]);
-  const capabilities = [ORIGIN_CAPABILITY, ACCESS_CAPABILITY];
+  const capabilities = ["origin", ACCESS_CAPABILITY];
   assert.equal(
     codeOf({ ...WITH_ORIGIN, level: 5 }, peer("n2", { origin: "ours", capabilities })),
     null,
@@ -150,8 +147,8 @@ test("admission: a member that does not support the store's format version is re
       { ...WITH_ORIGIN, level },
       peer("n2", { origin: "ours", capabilities: [...capabilities, ...more] }),
     );
-  assert.deepEqual([codeAt(6), codeAt(6, LARGE_VALUES_CAPABILITY)], ["protocolVersion", null]);
-  assert.equal(codeAt(7, LARGE_VALUES_CAPABILITY), "protocolVersion");
+  assert.deepEqual([codeAt(6), codeAt(6, "large-values")], ["protocolVersion", null]);
+  assert.equal(codeAt(7, "large-values"), "protocolVersion");
   assert.equal(codeAt(7, LARGE_REVISIONS_CAPABILITY), null);
   assert.equal(codeAt(8, LARGE_REVISIONS_CAPABILITY), "protocolVersion");
   const newest = { capabilities: [...capabilities, LARGE_REVISIONS_CAPABILITY], newestLevel: 8 };

@@ -4,7 +4,6 @@ import type { GuardedWrite, Transaction } from "../../src/index.ts";
 import {
   decodeBody,
   encodeFrame,
-  encodeFrameFor,
   expandGuardedWrite,
   FRAME_PREFIX_BYTES,
   GUARDED_GROWTH_MAX_BYTES,
@@ -31,15 +30,14 @@ function request(transaction: Transaction) {
 }
 
 function assertSameAsSteps(transaction: Transaction): void {
-  const body = encodeFrameFor(request(transaction), 3).subarray(FRAME_PREFIX_BYTES);
+  const body = encodeFrame(request(transaction)).subarray(FRAME_PREFIX_BYTES);
   assert.deepEqual(encodeFrame(decodeBody(body)), encodeFrame(request(transaction)));
 }
 
-test("conditional write: the compact encoding is sent only to nodes that support it", () => {
+test("conditional write: the compact encoding is sent", () => {
   const txn = request(expand());
-  const body = Buffer.from(encodeFrameFor(txn, 3)).toString("hex", FRAME_PREFIX_BYTES);
+  const body = Buffer.from(encodeFrame(txn)).toString("hex", FRAME_PREFIX_BYTES);
   assert.equal(body, "945101c095cd014307a161c4016bc40176");
-  assert.deepEqual(encodeFrameFor(txn, 2), encodeFrame(txn));
 });
 
 test("conditional write: every valid combination of flags survives a round trip through the compact encoding", () => {

@@ -3,7 +3,6 @@ import { test } from "node:test";
 import type { SurveyedNode } from "../../src/founding/ask-node.ts";
 import { type InitStep, nextStep } from "../../src/founding/init-plan.ts";
 import { nextRestoreStep, type RestoreGoal } from "../../src/founding/restore-plan.ts";
-import { RESTORE_CAPABILITY } from "../../src/protocol/founding.ts";
 
 const members = [{ id: "n1", address: "n1:1" }];
 
@@ -11,7 +10,7 @@ const members = [{ id: "n1", address: "n1:1" }];
 function node(name: string, { hello = {}, status = {}, waiting = {} } = {}): SurveyedNode {
   return {
     address: `${name}:1`,
-    hello: { from: name, isEmpty: true, capabilities: [RESTORE_CAPABILITY], ...hello },
+    hello: { from: name, isEmpty: true, capabilities: ["restore"], ...hello },
     status: {
       nodeId: name,
       clusterId: "c",

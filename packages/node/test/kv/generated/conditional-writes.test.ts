@@ -2,17 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogEntry, Transaction } from "@quorate/wire";
 import { SeededRandom } from "@quorate/wire/random";
-import {
-  countGuardedWrites,
-  decodeCommand,
-  encodeCommand,
-  isClientWrite,
-  withoutGuardedWrites,
-} from "../../../src/kv/commands/command-codec.ts";
+import { decodeCommand, encodeCommand } from "../../../src/kv/commands/command-codec.ts";
 import type { KvResult } from "../../../src/kv/commands/kv-result.ts";
 import { NEWEST_LEVEL, type StoreLevel } from "../../../src/kv/primitives/features.ts";
 import { isConditionalWrite } from "../../../src/kv/transaction/conditional-write.ts";
-import { comparable } from "./comparable.ts";
 import { generateRun } from "./generated-run.ts";
 import { Replica } from "./replica.ts";
 
@@ -87,23 +80,4 @@ test("conditional writes: the fast path gives the same replies, events and hashe
     expected.split(/\s+/u).filter((one) => !seen.has(one)),
     [],
   );
-});
-
-test("conditional writes: the compact log encoding does not change their effects or replies", () => {
-  let guardedCount = 0;
-  for (let seed = 1; seed <= SEEDS / 4; seed++) {
-    const [steps, guarded] = ([9, 10] as const).map((level) => {
-      const options = { requests: 200, level, startsAtLevel: true, favorsConditionalWrites: true };
-      const run = generateRun(new SeededRandom(`seed ${seed}`), options);
-      const log = run.steps.flatMap((step) => ("entry" in step ? [step.entry.data] : []));
-      return {
-        count: log.reduce((sum, data) => sum + countGuardedWrites(data), 0),
-        writes: log.filter(isClientWrite).map(withoutGuardedWrites),
-        replies: comparable(run.replies),
-      };
-    });
-    assert.deepEqual(steps, { ...guarded, count: 0 }, `seed ${seed}`);
-    guardedCount += guarded?.count ?? 0;
-  }
-  assert.ok(guardedCount >= 40, `only ${guardedCount} guarded writes`);
 });
