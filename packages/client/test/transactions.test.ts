@@ -192,38 +192,6 @@ test("get: the found value has text() and json() methods, and still equals a pla
   assert.deepEqual(Object.keys({ ...found }).length, 4);
 });
 
-test("a request that an older node does not support is not sent, and fails with a 'notUpgraded' error", async (t) => {
-  const group = await cluster(t, 1);
-  const [node] = group.nodes;
-  assert.ok(node !== undefined);
-  await node.stop();
-  node.capabilities = [];
-  await node.start();
-  const client = new QuorateClient(
-    { endpoints: group.endpoints, timeoutMs: 300 },
-    steppedPlatform(),
-  );
-  t.after(() => client.close());
-
-  await assert.rejects(client.txn({}), { code: "notUpgraded", outcome: "notApplied" });
-  await assert.rejects(client.list("k"), { code: "notUpgraded", outcome: "notApplied" });
-  await assert.rejects(client.query("q", { waitMs: Infinity }), { code: "notUpgraded" });
-  await client.put("k", "v");
-  assert.equal(node.connections.length, 1, "the connection is still the same");
-  assert.deepEqual([node.count("Txn"), node.count("Range")], [0, 0]);
-
-  // Upgraded meanwhile: a call that waits goes on.
-  const waiting = client.compact(1, { timeoutMs: 20_000 });
-  await node.stop();
-  node.capabilities = ["etcd-store"];
-  node.react = (request) =>
-    request.type === "Compact"
-      ? { type: "CompactReply", requestId: request.requestId, revision: 8 }
-      : group.answer(node, request);
-  await node.start();
-  assert.deepEqual(await waiting, { revision: 8 });
-});
-
 test("client: when only one node is new enough to support a read request, the client finds that node despite a down member", async (t) => {
   const group = await cluster(t);
   const upgraded = group.node(2);

@@ -16,6 +16,7 @@ export function clientHello(changes: Partial<Hello> = {}): Hello {
     from: "test",
     to: null,
     role: "client",
+    newestLevel: 11,
     incarnation: null,
     bootId: "boot-of-test",
     advertiseAddress: null,

@@ -120,15 +120,6 @@ test("admission: a peer is not admitted until its identity is stored durably", a
   await Promise.all(answers);
 });
 
-test("admission: a peer may reconnect without a restart counter only if it has never sent one", async () => {
-  const memory = new AdmittingNode();
-  assert.equal(await memory.codeOf({ bootNumber: null, bootId: "a" }), null);
-  assert.equal(await memory.codeOf({ bootNumber: null, bootId: "b" }), null);
-  assert.equal(await memory.codeOf({ bootNumber: 1, bootId: "c" }), null);
-  await memory.admission.saveBoot("n2", { incarnation: "i2", bootNumber: 1, bootId: "c" });
-  assert.equal(await memory.codeOf({ bootNumber: null, bootId: "d" }), "wrongIncarnation");
-});
-
 test("admission: a node admits an unknown peer only if the peer's membership configuration is newer than its own", async () => {
   const memory = new AdmittingNode();
   assert.equal(await memory.codeOf({ from: "n4" }), "notMember");

@@ -79,14 +79,6 @@ test("a peer whose handshake lacks the cluster's unique id is accepted only if i
   assert.equal(codeOf(WITH_ORIGIN, peer("n7"), true), "otherHistory", "it is no member");
 });
 
-test("cluster identity: when a node refuses a peer that runs an old release, it uses an error code that the old release understands", () => {
-  const old = { capabilities: [] };
-  const refusal = checkLineage(WITH_ORIGIN, peer("n2", old), true);
-  assert.equal(refusal?.code, "protocolVersion");
-  assert.match(refusal.remedy, /upgrade n2 to the version of the other members/u);
-  assert.equal(codeOf(WITH_ORIGIN, peer("n7", old)), "wrongCluster");
-});
-
 test("when a single-voter cluster has no unique cluster id, it admits an unknown peer only if the peer has no data", () => {
   assert.equal(codeOf(WITHOUT_ORIGIN, peer("n2", { capabilities: [] })), null);
   assert.equal(
