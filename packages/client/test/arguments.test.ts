@@ -3,7 +3,7 @@ import { test, type TestContext } from "node:test";
 import { runInNewContext } from "node:vm";
 
 import type { ClientRequest } from "@quorate/wire";
-import { type ByteSource, QuorateClient, RequestError } from "@quorate/client/lib";
+import { type ByteSource, op, QuorateClient, RequestError } from "@quorate/client/lib";
 import { cluster, type ScriptedCluster } from "./scripted-node.ts";
 
 interface Fixture {
@@ -306,3 +306,27 @@ for (const timeoutMs of [Infinity, 30 * 24 * 3_600_000]) {
     assert.equal((await written).created, true);
   });
 }
+
+test("a call that deletes, reverts or exposes a range refuses an end without a value", async (t) => {
+  const { client, nodes } = await setUp(t);
+  const unset = [undefined, null].flatMap((none) => [
+    { from: "a", to: none },
+    { from: none, to: "b" },
+  ]) as never[];
+  for (const keys of unset) {
+    for (const call of [
+      () => client.deleteRange(keys),
+      () => client.namespace("shop/").deleteRange(keys),
+      () => op.deleteRange(keys),
+      () => client.revert(keys, { to: 1 }),
+      () => client.auth.change([{ kind: "grantPermission", role: "r", type: "read", keys }]),
+    ]) {
+      assert.match((await refusalOf(call)).message, /for an open range, leave out/u);
+    }
+    assert.equal(op.list(keys).operation.kind, "range");
+  }
+  assert.deepEqual(nodes.node(0).requests, []);
+  for (const keys of [{ from: "a" }, { to: "b" }, { prefix: "a", to: undefined }]) {
+    assert.equal(op.deleteRange(keys).operation.kind, "deleteRange");
+  }
+});

@@ -1,9 +1,6 @@
 import type { Keys, QuorateClient } from "@quorate/client/lib";
 
-/**
- * The number of keys deleted per request. While any member runs an older version, the cluster
- * limits how many keys one request may delete. This is half of that limit.
- */
+/** The number of keys deleted per request. */
 const BATCH_KEYS = 10_000;
 
 type Deletion = Awaited<ReturnType<QuorateClient["deleteRange"]>>;

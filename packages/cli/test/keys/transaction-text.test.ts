@@ -85,3 +85,18 @@ test("txn input is rejected if it is empty, or if a stray blank line would chang
   assert.deepEqual([forEtcdctl.success.length, forEtcdctl.failure.length], [0, 1]);
   assert.equal((await read(condition)).compare.length, 1);
 });
+
+test("a del in a txn needs --range for two operands, and -y for a range from an empty key", async () => {
+  for (const [line, message] of [
+    ["del a b", /del takes one key/u],
+    ["del a --range", /--range needs/u],
+    ['del "" --prefix', /every key in the cluster: add -y/u],
+    ['del "\\x00" --from-key', /every key in the cluster: add -y/u],
+    ['del "" b --range', /every key before .*: add -y/u],
+  ] as const) {
+    await assert.rejects(read(`\n${line}`), { code: "usage", message });
+  }
+  const { success } = await read('\ndel a b --range\ndel "" --prefix -y\ndel a');
+  const selections = [{ from: "a", to: "b" }, { prefix: "" }, "a"];
+  assert.deepEqual(operations(success), operations(selections.map((keys) => op.deleteRange(keys))));
+});

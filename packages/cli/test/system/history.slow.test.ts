@@ -109,7 +109,10 @@ test("the history, del and revert commands work against a real node", async (con
       `12\ndeleted at revision ${before + 1}\nto undo: quorate --endpoints ${address} revert --to-rev ${before} --prefix 'my app/'\n`,
     );
     await fill("app/");
-    assert.match((await onTerminal(["del", "app/0", "app/a"])).text, /--prefix app\/\n$/u);
+    assert.match(
+      (await onTerminal(["del", "app/0", "app/a", "--range"])).text,
+      /--prefix app\/\n$/u,
+    );
   });
 
   await context.test(
@@ -129,7 +132,8 @@ test("the history, del and revert commands work against a real node", async (con
         /^14\n.*\n.* --prefix ''/u,
       );
       assert.equal((await onTerminal(["del", "", "--prefix", "-y"], "", "stderr")).text, "0\n");
-      assert.equal(await succeed("del", "", "--prefix"), "0\n");
+      assert.equal((await run("del", "", "--prefix")).code, 2);
+      assert.equal(await succeed("del", "", "--prefix", "-y"), "0\n");
     },
   );
 

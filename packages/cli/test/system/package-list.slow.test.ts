@@ -142,7 +142,7 @@ test("real data: after importing the system's apt package list, range reads and 
   }
   assert.deepEqual(inOrder(await following), inOrder(next));
   await checkRanges(client, next);
-  const deleted = await quorate.succeed("del", "", "--prefix", "--in-parts");
+  const deleted = await quorate.succeed("del", "", "--prefix", "--in-parts", "-y");
   assert.equal(deleted, `${next.size}\n`);
   assert.equal(await quorate.succeed("ls"), "");
 });

@@ -149,8 +149,16 @@ test("the key-value commands accept etcdctl's arguments and match its output", a
     assert.equal(await run("ls k -o json"), line);
     assert.equal(await run("del a --prev-kv"), "1\na\n2\n");
     assert.equal(await run("del a"), "deleted 0\n");
-    assert.equal(await run("del b d --prev-kv"), "2\nb\n8\nc\n7\n");
-    await quorate.fail(2, "del", "b", "d", "--if-rev", "1");
+    for (const slip of [
+      ["b", "d"],
+      ["b", "--range"],
+      ["", "--from-key"],
+      ["", "d", "--range"],
+    ]) {
+      await quorate.fail(2, "del", ...slip);
+    }
+    assert.equal(await run("del b d --range --prev-kv"), "2\nb\n8\nc\n7\n");
+    await quorate.fail(2, "del", "b", "d", "--range", "--if-rev", "1");
     await quorate.fail(2, "del", "d", "--from-key", "--in-parts", "--prev-kv");
     assert.equal(await run("del d --from-key --in-parts"), "4\n");
     assert.equal(await run("ls"), "");

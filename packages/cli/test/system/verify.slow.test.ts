@@ -68,7 +68,7 @@ async function verifyLongEnough(quorate: LocalQuorate, history: string): Promise
       return result;
     }
     // A failed run keeps its keys and logs for inspection, even if it only had too few faults.
-    await quorate.succeed("del", "", "--prefix", "--timeout", "20s");
+    await quorate.succeed("del", "", "--prefix", "-y", "--timeout", "20s");
     rmSync(join(quorate.stateHome, "quorate", "demo", "verify"), { recursive: true, force: true });
   }
 }

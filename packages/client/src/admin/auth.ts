@@ -22,7 +22,7 @@ import {
 import { surveyNodes } from "../connection/survey.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { trackRemainingLimits, toRequestOptions } from "../store/call-scope.ts";
-import { isUnbounded, type Keys, parseKeysArgument } from "../values/keys.ts";
+import { isUnbounded, type Keys, parseDefiniteKeysArgument } from "../values/keys.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import type { Fields } from "../arguments/option-rules.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
@@ -56,8 +56,8 @@ export interface RevokeCertificateOptions extends RequestOptions {
 
 export interface AuthChangeOptions extends RequestOptions {
   /**
-   * What to do if the change `requireTls` would lock out connected clients. With `false`, the
-   * change is refused. With `true`, it is applied. By default, it is applied with a warning.
+   * Applies the change `requireTls` even if it locks out connected plaintext clients. Default:
+   * false, so the change is refused.
    */
   readonly force?: boolean;
 }
@@ -363,7 +363,7 @@ function parsePermission({ type, keys }: Fields): KeyPermission {
 }
 
 function parseRange(keys: unknown): KeyRange {
-  const range = parseKeysArgument(keys);
+  const range = parseDefiniteKeysArgument(keys);
   const { key, rangeEnd } = range;
   if (rangeEnd.length === 0 || isUnbounded(rangeEnd) || Buffer.compare(key, rangeEnd) < 0) {
     return range;

@@ -16,7 +16,7 @@ import type { RequestOptions } from "../connection/client-options.ts";
 import type { ClientDependencies } from "../locks/holder.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { CallScope, toRequestOptions } from "../store/call-scope.ts";
-import { type Keys, parseKeysArgument, rangeToKeys, toLatin1 } from "../values/keys.ts";
+import { type Keys, parseDefiniteKeysArgument, rangeToKeys, toLatin1 } from "../values/keys.ts";
 import { type PlannedStep, PlanStore } from "./plan-store.ts";
 import type {
   RevertAction,
@@ -60,7 +60,7 @@ export async function revert(
   const passedOptions = new PassedOptions(options, OPTION_NAMES);
   // `parseKeysArgument` rejects an option named `to`, assuming that it was meant as the end of the
   // key range. Here `to` is the time to revert to, so hide it from that check.
-  const keys = rangeToKeys(parseKeysArgument(selection, { ...options, to: undefined }));
+  const keys = rangeToKeys(parseDefiniteKeysArgument(selection, { ...options, to: undefined }));
   const target = parseRevertTarget(passedOptions);
   const confirm = passedOptions.get("confirm") ?? ((): boolean => true);
   if (typeof confirm !== "function") throw invalidArgument("confirm", confirm, "a function");

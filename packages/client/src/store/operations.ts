@@ -13,7 +13,7 @@ import {
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { PassedOptions } from "../arguments/options-argument.ts";
 import { makePrintable } from "../runtime/printable.ts";
-import { type Keys, parseKeysArgument } from "../values/keys.ts";
+import { type Keys, parseDefiniteKeysArgument, parseKeysArgument } from "../values/keys.ts";
 import { leaseArgument, type LeaseReference } from "./lease-argument.ts";
 import { SELECT_OPTIONS, type SelectOptions, parseRangeSelection } from "./range-options.ts";
 import { type StoredRecord, storedRecord } from "../values/stored-record.ts";
@@ -131,7 +131,7 @@ export function list(keys: Keys, options?: OrDefault<SelectOptions>): Step<ListA
 /** Deletes keys. */
 export function deleteRange(keys: Keys, options?: OrDefault<DeleteChoices>): Step<DeleteAnswer> {
   const passedOptions = new PassedOptions(options, ["prevKv"], DELETE_RANGE_RULES);
-  return deleteStep(parseKeysArgument(keys, options), passedOptions);
+  return deleteStep(parseDefiniteKeysArgument(keys, options), passedOptions);
 }
 
 /** Like {@link deleteRange}, for arguments that are already validated. */

@@ -66,6 +66,21 @@ export function parseKeysArgument(keys: unknown, options?: unknown): KeyRange {
 }
 
 /**
+ * Like {@link parseKeysArgument}, for a call that deletes, changes or exposes the keys. An end that
+ * is named but has no value usually comes from an unset variable, and would extend the range to the
+ * edge of the store.
+ */
+export function parseDefiniteKeysArgument(keys: unknown, options?: unknown): KeyRange {
+  const range = parseKeysArgument(keys, options);
+  if (!isSelectionObject(keys) || (keys.prefix ?? null) !== null) return range;
+  for (const end of ["from", "to"] as const) {
+    if (!(end in keys) || (keys[end] ?? null) !== null) continue;
+    throw invalidArgument(end, keys[end], `a key (for an open range, leave out "${end}")`);
+  }
+  return range;
+}
+
+/**
  * Validates the key passed to a method that takes a single key. If the caller passed a prefix or a
  * range instead, the error recommends calling the method named `rangeMethod`.
  */

@@ -49,24 +49,17 @@ test("revert: a time in the future is refused", async (scene) => {
   await assert.rejects(scene.until(revert), { code: "invalid", message: /in the future/u });
 });
 
-test("auth: requireTls warns that it locks out the connected plaintext clients", async (scene) => {
+test("auth: requireTls needs force while it would lock out connected plaintext clients", async (scene) => {
   const { endpoints } = await scene.cluster({ issuer: "ownCa" });
   scene.streams.setCertificate(
     "admin",
     simCertificate({ kind: "admin", name: "", serial: "1", clusterId: "main" }),
   );
-  const {
-    client: { auth },
-    warnings,
-  } = scene.program("admin", { endpoints: ["n1:7001"] });
+  const { auth } = scene.program("admin", { endpoints: ["n1:7001"] }).client;
   await scene.until(auth.addRole("app"));
   await scene.until(scene.program("shop", { endpoints }).client.status("n3:7001"));
-  await assert.rejects(
-    scene.until(auth.change([{ kind: "requireTls" }], { force: false })),
-    /lock out .* shop/u,
-  );
+  await assert.rejects(scene.until(auth.change([{ kind: "requireTls" }])), /lock out .* shop/u);
   assert.equal((await scene.until(auth.info())).isTlsRequired, false);
-  await scene.until(auth.change([{ kind: "requireTls" }]));
+  await scene.until(auth.change([{ kind: "requireTls" }], { force: true }));
   assert.equal((await scene.until(auth.info())).isTlsRequired, true);
-  assert.match(warnings.join(), /locks out .* shop/u);
 });
