@@ -37,7 +37,8 @@ ${common.join("\n")}
 
 A command takes its nodes from the first of these that names any: \`--endpoints\`, \`--name\`,
 \`--config\`, \`--credentials\`, \`QUORATE_ENDPOINTS\`, \`QUORATE_CONFIG\`, \`QUORATE_CREDENTIALS\`, the
-local cluster, \`127.0.0.1:7001\`.
+local cluster, \`127.0.0.1:7001\`. Commands for local processes, such as \`kill\`, \`down\` and
+\`up --fresh\`, refuse if those nodes include no address of the local cluster.
 
 It takes its [credentials](client.md#credentials) from the first of these: \`--credentials\`, the
 \`cluster-key\` of \`--config\`, \`QUORATE_CREDENTIALS\`, the \`cluster-key\` of \`QUORATE_CONFIG\`, the key

@@ -46,7 +46,7 @@ export function checkTlsRequirement({ header, path }: BackupArgument, isSecure: 
  */
 export function checkRestoreAllowed(cluster: LocalCluster, backup: BackupArgument | null): void {
   const { name, file } = cluster;
-  const freshCommand = `quorate up --name ${name} --fresh${file.secure === true ? " --secure" : ""}`;
+  const freshCommand = `quorate up --name ${name} --fresh`;
   // `restoreFrom` is set while a restore is unfinished. The backup is needed again only if no node
   // has been initialized from it. Once one node has, the others finish by themselves.
   if (file.restoreFrom !== undefined && backup === null && countInitializedNodes(file) === 0) {
@@ -64,7 +64,7 @@ export function checkRestoreAllowed(cluster: LocalCluster, backup: BackupArgumen
     `cluster "${name}" already exists, so nothing was restored`,
     {
       try: [
-        `repeat this command with ${flagsToReplaceCluster(cluster, backup)}   (deletes its data)`,
+        `repeat this command with ${flagsToReplaceCluster(backup)}   (deletes its data)`,
         `repeat it with --name ${name}2 --base-port ${spareBasePort(cluster, file.nodes.length)}   (a second cluster)`,
       ],
     },
@@ -75,8 +75,8 @@ export function checkRestoreAllowed(cluster: LocalCluster, backup: BackupArgumen
  * The flags to suggest for replacing the cluster. They include `-y` if the backup is on standard
  * input, because `--fresh` then cannot prompt.
  */
-function flagsToReplaceCluster({ file }: LocalCluster, { path }: BackupArgument): string {
-  return `--fresh${path === STDIN_PATH ? " -y" : ""}${file.secure === true ? " --secure" : ""}`;
+function flagsToReplaceCluster({ path }: BackupArgument): string {
+  return `--fresh${path === STDIN_PATH ? " -y" : ""}`;
 }
 
 /** A restore that failed because of the backup, so that repeating it cannot help. */
@@ -108,7 +108,7 @@ export async function restoreLocally(
       throw new UnusableBackupError("failed", error.message, errorDetails);
     }
     const hasData = error.code === "hasData" || error.code === "hasHistory";
-    const retryHint = `repeat this command${hasData ? ` with ${flagsToReplaceCluster(cluster, backup)}` : ""}`;
+    const retryHint = `repeat this command${hasData ? ` with ${flagsToReplaceCluster(backup)}` : ""}`;
     throw new CommandError("failed", error.message, {
       ...errorDetails,
       try: [retryHint, "quorate logs"],

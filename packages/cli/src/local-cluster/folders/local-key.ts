@@ -48,7 +48,7 @@ export function requireKeyFile(cluster: ClusterFile): void {
   if (path === null || existsSync(path)) return;
   throw new CommandError("failed", `the key of cluster "${cluster.name}" is missing`, {
     why: [`its nodes cannot start without ${path}`],
-    try: ["restore that file", "quorate up --secure --fresh   (deletes the data)"],
+    try: ["restore that file", "quorate up --fresh   (deletes the data)"],
   });
 }
 
