@@ -113,7 +113,7 @@ test.each([false, true])("a cluster; fake timers: %s", async (isFaked) => {
     expect(cluster.client).toBeInstanceOf(library.QuorateClient);
     expect([...(await cluster.client.apply(Uint8Array.of(7)))]).toEqual([7]);
     await exercise(cluster.endpoints);
-    const taken = startNode({ id: "a", members: { a: cluster.endpoints[0] }, dataDirectory: "data/" + Math.random() });
+    const taken = startNode({ id: "a", members: { a: cluster.endpoints[0] }, dataDirectory: "data/" + Math.random(), bootstrap: true });
     await expect(taken).rejects.toMatchObject({ name: "ListenError" });
   } finally {
     await cluster.stop();

@@ -6,7 +6,7 @@ import { ListenError } from "@quorate/wire/net";
 import { visibleLines } from "@quorate/wire/text";
 import type { Logger } from "pino";
 import { readCommandLine } from "./config/command-line.ts";
-import { heapGrowthPercent, memoryLimitBytes, memoryNotice } from "./config/memory-quota.ts";
+import { heapGrowthPercent, usableMemoryBytes, memoryNotice } from "./config/memory-quota.ts";
 import type { CommandLine } from "./config/command-line.ts";
 import { ConfigError, formatConfigError } from "./config/config-error.ts";
 import { helpText } from "./config/help.ts";
@@ -56,7 +56,7 @@ function exitWith(code: number): void {
 
 function readArguments(args: readonly string[]): CommandLine | null {
   try {
-    return readCommandLine(args, process.env, memoryLimitBytes());
+    return readCommandLine(args, process.env, usableMemoryBytes());
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     process.stderr.write(formatConfigError(error));
@@ -106,7 +106,7 @@ async function run(parsedConfig: NodeConfig): Promise<void> {
   // small, and by default V8 would run a full collection after every few megabytes of entries,
   // taking a fifth of a busy node's time. Only the daemon sets these flags, not a process that
   // embeds a node.
-  setFlagsFromString(`--heap-growing-percent=${heapGrowthPercent(memoryLimitBytes())}`);
+  setFlagsFromString(`--heap-growing-percent=${heapGrowthPercent(usableMemoryBytes())}`);
   setFlagsFromString("--external-memory-accounted-in-global-limit");
   enableManualGc();
   const destination = openLog(config);
@@ -122,7 +122,7 @@ async function run(parsedConfig: NodeConfig): Promise<void> {
     return destination.reopen();
   });
   log.info({ config }, "starting");
-  const notice = memoryNotice(config, memoryLimitBytes());
+  const notice = memoryNotice(config, usableMemoryBytes());
   if (notice !== null) log[notice.level](notice.text);
   await serve(config, log, signals, daemonState);
 }

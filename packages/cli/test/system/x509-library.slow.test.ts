@@ -41,6 +41,7 @@ test("an embedded node issues its certificate without loading the X.509 library 
       id: "n1",
       members: { n1: "127.0.0.1:${port}" },
       dataDirectory: "n1",
+      bootstrap: true,
       settings: { "cluster-key": "cluster.key" },
     });
     const { security } = await node.client.status("127.0.0.1:${port}", { timeoutMs: 60000 });

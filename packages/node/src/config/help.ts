@@ -41,11 +41,13 @@ Examples:
     quorated --config n2.json
   where n2.json is:
     {"name": "n2", "data-dir": "/var/lib/quorate", "cluster-id": "prod",
+     "secure": true, "cluster-key": "cluster.key",
      "initial-cluster": {"n1": "10.0.0.1:7001", "n2": "10.0.0.2:7001",
                          "n3": "10.0.0.3:7001"}}
 
   Start a fourth node, which waits for "quorate member add n4 10.0.0.4:7001":
     quorated --name n4 --data-dir ./n4 --cluster-id prod --join \\
+      --secure --cluster-key cluster.key \\
       --initial-cluster n1=10.0.0.1:7001,n4=10.0.0.4:7001
 
 Signals:

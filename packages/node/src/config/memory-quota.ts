@@ -1,3 +1,4 @@
+import { totalmem } from "node:os";
 import type { StoreLimits } from "../kv/state/store-limits.ts";
 import { DEFAULT_STORE_LIMITS } from "../kv/state/store-limits.ts";
 
@@ -34,6 +35,11 @@ export function memoryLimitBytes(): number {
   const bytes = process.constrainedMemory();
   // If there is no limit, Node.js reports either 0 or a huge number that is not a safe integer.
   return bytes > 0 && Number.isSafeInteger(bytes) ? bytes : Infinity;
+}
+
+/** The most memory that this process can get: its limit, or else the machine's. */
+export function usableMemoryBytes(): number {
+  return Math.min(memoryLimitBytes(), totalmem());
 }
 
 /**
@@ -95,10 +101,10 @@ export function memoryNotice(
     const remedy = limitBytes < MEMORY_MIN_BYTES ? "" : ", or lower --store-max-bytes";
     const text =
       `with a full store of ${mib(maxBytes)}, this node may need ${mib(neededBytes)} of memory, ` +
-      `but its limit is ${mib(limitBytes)}: raise the limit${remedy}`;
+      `but it has ${mib(limitBytes)}: give it more${remedy}`;
     return { level: "warn", text };
   }
   if (keyMinBytes === undefined || maxBytes === DEFAULT_STORE_LIMITS.maxBytes) return null;
-  const text = `the store's quota is ${mib(maxBytes)}, to fit the memory limit of ${mib(limitBytes)}; --store-max-bytes overrides it`;
+  const text = `the store's quota is ${mib(maxBytes)}, to fit ${mib(limitBytes)} of memory; --store-max-bytes overrides it`;
   return { level: "info", text };
 }

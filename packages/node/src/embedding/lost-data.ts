@@ -4,11 +4,40 @@ import type { Dialer } from "@quorate/wire/net";
 import { MemberProbe } from "../membership/member-probe.ts";
 import type { NodeConfig } from "../config/node-config.ts";
 import type { PeerRefusal } from "../server/assembly-options.ts";
-import { StorageError } from "../storage/index.ts";
+import { requireNoOrphanedFiles, StorageError } from "../storage/index.ts";
 import { isRefusedAsCopy } from "../transport/copy-refusal.ts";
 
 /** How long a node that starts with no data waits for the other members to answer. */
 const PROBE_TIMEOUT_MS = 1000;
+
+/**
+ * A blank disk cannot tell a first start from a loss, so founding is never implied. Refusing
+ * `bootstrap` on existing data keeps it out of the options that a program passes at every start.
+ * @throws StorageError `alreadyBootstrapped` or `notBootstrapped`, in the words of `startNode`.
+ */
+export function checkFirstStart(config: NodeConfig, hasData: boolean): void {
+  const { dataDirectory: subject, bootstrap, join, autoJoin = false } = config;
+  if (hasData && bootstrap) {
+    throw new StorageError({
+      code: "alreadyBootstrapped",
+      subject,
+      verb: "is already bootstrapped",
+      remedy:
+        "Pass bootstrap: true only at a new cluster's first start. At every start, it would found " +
+        "an empty cluster whenever the data is missing",
+    });
+  }
+  if (hasData || bootstrap || join || autoJoin) return;
+  requireNoOrphanedFiles(subject);
+  throw new StorageError({
+    code: "notBootstrapped",
+    subject,
+    verb: "holds no data",
+    remedy:
+      "Correct the path, or mount its disk. For a new cluster's first start, pass bootstrap: true " +
+      "once. For a new member of an existing one, pass join: true",
+  });
+}
 
 /**
  * Checks that a node with an empty data directory is on its first start, and has not lost its disk.

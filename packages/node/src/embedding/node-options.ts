@@ -15,9 +15,8 @@ export interface NodeOptions {
   /** Name of the cluster, the same on all members. Default: `quorate`. */
   readonly clusterId?: string;
   /**
-   * Whether this node starts as an initial member of a new cluster if its data directory is empty.
-   * Default: true, unless the node is configured to join. Set it to false once the cluster exists,
-   * so that a node that has lost its data refuses to start.
+   * Creates the data directory of an initial member of a new cluster. Pass it only for the first
+   * start: it is refused on existing data. Default: false, so a node without data does not start.
    */
   readonly bootstrap?: boolean;
   /**

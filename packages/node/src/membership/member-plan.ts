@@ -1,6 +1,6 @@
 import type { Configuration, MemberAddress, MembersChange, NodeId } from "@quorate/wire";
 import { isProvisional } from "@quorate/wire";
-import { parseAddress } from "@quorate/wire/net";
+import { isLoopbackHost, parseAddress } from "@quorate/wire/net";
 import type { ConfigurationTarget, RaftView } from "../raft/index.ts";
 
 /** How a requested change is carried out, given the current configuration. */
@@ -293,8 +293,7 @@ function checkLoopback(id: NodeId, text: string, knownAddresses: Addresses): str
 }
 
 function isLoopback(address: string): boolean {
-  const host = parseAddress(address)?.host ?? "";
-  return host === "localhost" || host === "::1" || host.startsWith("127.");
+  return isLoopbackHost(parseAddress(address)?.host ?? "");
 }
 
 const WILDCARD_HOSTS: ReadonlySet<string> = new Set(["0.0.0.0", "::", "0"]);

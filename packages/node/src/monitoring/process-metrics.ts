@@ -1,7 +1,6 @@
 import { readdirSync } from "node:fs";
-import { totalmem } from "node:os";
 import { SOFTWARE_VERSION } from "@quorate/wire";
-import { memoryLimitBytes } from "../config/memory-quota.ts";
+import { usableMemoryBytes } from "../config/memory-quota.ts";
 import type { AccessState } from "../kv/access/access-state.ts";
 import { ADMIN_RIGHTS } from "../kv/access/rights.ts";
 import type { ExpiringCredential } from "../security/expiry.ts";
@@ -68,7 +67,7 @@ export const PROCESS_METRICS: readonly StateMetric<ProcessState>[] = [
   [
     "quorate_memory_limit_bytes",
     "The container's memory limit, or else the machine's memory.",
-    () => Math.min(totalmem(), memoryLimitBytes()),
+    usableMemoryBytes,
   ],
   ["process_resident_memory_bytes", "Resident memory.", () => process.memoryUsage.rss()],
   ["process_cpu_seconds_total", "User and system CPU time.", cpuSeconds],

@@ -60,10 +60,6 @@ export class MemberHosts {
   }
 }
 
-export function isLoopback(ip: string): boolean {
-  return ip === "::1" || stripIpv4Mapping(ip).startsWith("127.");
-}
-
 /**
  * Removes the prefix of an IPv4-mapped address: a server listening on `::` sees 10.0.0.1 as
  * `::ffff:10.0.0.1`.

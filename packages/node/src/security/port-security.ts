@@ -10,11 +10,17 @@ import type {
   RemoteCertificate,
   TlsMaterial as Material,
 } from "@quorate/wire/net";
-import { ConnectionError, listen, refuseClient, TLS_REQUIRED } from "@quorate/wire/net";
+import {
+  ConnectionError,
+  isLoopbackHost,
+  listen,
+  refuseClient,
+  TLS_REQUIRED,
+} from "@quorate/wire/net";
 import type { Log } from "../reports/log.ts";
 import type { Meter } from "../reports/meter.ts";
 import { createDialer } from "../transport/connect.ts";
-import { isLoopback, MemberHosts } from "./member-hosts.ts";
+import { MemberHosts } from "./member-hosts.ts";
 import { OpenConnections, type TrackedConnection } from "./open-connections.ts";
 import { RejectionLog } from "./rejection-log.ts";
 import type { TlsCredentials } from "./tls-identity.ts";
@@ -281,17 +287,8 @@ export class PortSecurity implements SecurityFlags {
     return material;
   }
 
-  /** A port was opened at `host`. Warns once if other machines can reach it in plaintext. */
+  /** A port was opened at `host`. */
   recordListenHost(host: string): void {
-    if (this.#listensBeyondLoopback || isLoopback(host)) return;
-    this.#listensBeyondLoopback = true;
-    if (this.isTlsRequired) return;
-    const remedy = this.hasCertificate
-      ? "once every member and client has a certificate, run quorate secure"
-      : "give every member a cluster key (quorate key create), then run quorate secure";
-    this.#options.log.warn(
-      { code: "plaintext" },
-      `accepts plaintext at ${host}: whoever can reach it can read and change all data; ${remedy}`,
-    );
+    this.#listensBeyondLoopback ||= !isLoopbackHost(host);
   }
 }

@@ -3,6 +3,7 @@ import { isIP } from "node:net";
 import type { Address, Listener, NetworkStack, StackTimer } from "@quorate/wire/net";
 import {
   formatAddress,
+  isLoopbackHost,
   ListenError,
   parseAddress,
   resolveHost,
@@ -11,7 +12,6 @@ import {
 import type { MemberAddress } from "@quorate/wire";
 import type { NodeConfig } from "../config/settings.ts";
 import type { Log } from "../reports/log.ts";
-import { isLoopback } from "../security/member-hosts.ts";
 import { assert } from "../raft/index.ts";
 
 /** How long a starting node waits for its own host name to resolve to this machine. */
@@ -22,12 +22,6 @@ const RETRY_MS = 1000;
 const REFRESH_INTERVAL_MS = 5000;
 const BOUND_ADDRESSES_MAX = 16;
 const REMEMBERED_WARNINGS_MAX = 16;
-
-/**
- * Matches `localhost` and its subdomains. They are meant to resolve to loopback and never change,
- * so they are not resolved again.
- */
-const LOCALHOST = /(?:^|\.)localhost\.?$/iu;
 
 /**
  * The node's host name does not resolve to this machine. Unlike a wrong IP address, this may be
@@ -126,7 +120,8 @@ export class HostNameListener {
       try {
         const listener = await listen(ip, address.port);
         this.#boundIps.add(ip);
-        if (!LOCALHOST.test(address.host)) this.#scheduleRefresh(0, listener);
+        // `localhost` never changes, so it is not resolved again.
+        if (!isLoopbackHost(address.host)) this.#scheduleRefresh(0, listener);
         return null;
       } catch (error) {
         if (!isAddressUnavailable(error)) throw error;
@@ -151,7 +146,7 @@ export class HostNameListener {
       await this.#alsoListenOn(listener, ip, `${address.host} resolves to it`);
     }
     const isAdvertised = parseAddress(advertiseAddress)?.host === address.host;
-    if (isAdvertised && [...this.#boundIps].every((ip) => isLoopback(ip))) {
+    if (isAdvertised && [...this.#boundIps].every((ip) => isLoopbackHost(ip))) {
       await this.#listenBeyondLoopback(listener);
     }
     this.#scheduleRefresh(REFRESH_INTERVAL_MS, listener);
@@ -193,7 +188,7 @@ export class HostNameListener {
       if (peer === null || peer.host === address.host || this.#isStopped) continue;
       const ips = await resolveHost(peer.host, stack);
       for (const ip of ips instanceof Error ? [] : ips) {
-        const source = isLoopback(ip) ? null : await sourceAddressFor(ip, peer.port);
+        const source = isLoopbackHost(ip) ? null : await sourceAddressFor(ip, peer.port);
         if (source !== null) return source;
       }
     }

@@ -1,7 +1,7 @@
 export { BlankDirectory, removeWaitingRecord, staysLearner } from "./directory/blank-directory.ts";
 export type { BootstrapOptions } from "./directory/bootstrap-directory.ts";
 export { bootstrapDirectory } from "./directory/bootstrap-directory.ts";
-export { isBootstrapped } from "./directory/check-directory.ts";
+export { isBootstrapped, requireNoOrphanedFiles } from "./directory/check-directory.ts";
 export { coveredError } from "./failures/directory-guard.ts";
 export type { LockHolder, LockState } from "./directory/directory-lock.ts";
 export { readLock } from "./directory/directory-lock.ts";

@@ -22,6 +22,7 @@ function writeConfiguration(t: TestContext, more: object = {}): string {
     "data-dir": join(folder, "data"),
     "log-file": join(folder, "log"),
     "cluster-key": "cluster.key",
+    secure: true,
     "auto-join": true,
     ...more,
   };

@@ -7,7 +7,12 @@ import { readConfigFile } from "../../src/config/command-line.ts";
 import type { NodeConfig } from "../../src/config/node-config.ts";
 import { checkNodeConfig, parseNodeConfig } from "../../src/config/node-config.ts";
 
-const BASE = { name: "n1", "data-dir": "d", "cluster-id": "prod", "initial-cluster": "n1=a:1" };
+const BASE = {
+  name: "n1",
+  "data-dir": "d",
+  "cluster-id": "prod",
+  "initial-cluster": "n1=localhost:1",
+};
 
 test("TLS settings: a node without TLS settings has no security configuration", () => {
   assert.equal("security" in parseNodeConfig({ ...BASE, secure: false }), false);

@@ -25,6 +25,7 @@ test("app: a module may export an application or a factory function, as ESM or C
     id: "a",
     members,
     dataDirectory: join(folder, "a"),
+    bootstrap: true,
     settings,
   });
   assert.equal(Buffer.from(await node.client.apply("hi", LONG_TIMEOUT)).toString(), "hi");
@@ -45,7 +46,13 @@ test("app: a bad module is refused before the data directory is created", async 
   for (const [at, [source, message]] of cases.entries()) {
     const app = join(folder, `${at}.mjs`);
     if (source !== null) writeFileSync(app, source);
-    const started = startNode({ id: "a", members, dataDirectory, settings: { app } });
+    const started = startNode({
+      id: "a",
+      members,
+      dataDirectory,
+      bootstrap: true,
+      settings: { app },
+    });
     await assert.rejects(started, { name: "ConfigError", message });
     assert.ok(!existsSync(dataDirectory));
   }

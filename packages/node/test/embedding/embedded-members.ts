@@ -48,6 +48,7 @@ export class EmbeddedMembers {
   readonly founders: Readonly<Record<string, string>>;
   readonly spareAddress: string;
   readonly #started: RunningNode[] = [];
+  readonly #bootstrapped = new Set<string>();
 
   private constructor([spare = "", ...addresses]: readonly string[]) {
     this.spareAddress = spare;
@@ -67,8 +68,11 @@ export class EmbeddedMembers {
   async start(id: string, given: MemberOptions = {}, start = startNode): Promise<Member> {
     const { counter = new Counter(), ...options } = given;
     const { promise: failed, resolve: onFailure } = Promise.withResolvers<Error>();
+    const joins =
+      (options.join ?? options.restoreFrom ?? options.settings?.["auto-join"]) !== undefined;
     const node = await start({
       id,
+      bootstrap: !joins && !this.#bootstrapped.has(id),
       members: this.founders,
       dataDirectory: join(this.folder, id),
       application: counter,
@@ -76,6 +80,7 @@ export class EmbeddedMembers {
       ...options,
     });
     this.#started.push(node);
+    this.#bootstrapped.add(id);
     return Object.assign(node, { counter, failed });
   }
 

@@ -14,6 +14,7 @@ import {
   waitForVoters,
 } from "./embedded-members.ts";
 
+const BOOTSTRAP = { bootstrap: true };
 const LOST_DATA = { name: "StorageError", code: "notBootstrapped", message: /member replace/u };
 
 test("startNode: restarts on its own data, from the log and from a snapshot", async (t) => {
@@ -30,7 +31,7 @@ test("startNode: restarts on its own data, from the log and from a snapshot", as
   await until("a snapshot", () => second.status().snapshotIndex > 0);
   await second.stop();
 
-  const third = await members.start("a", { settings, bootstrap: false });
+  const third = await members.start("a", { settings });
   await assertCounts([third], 5);
   assert.equal((await third.client.get("key")).found?.text(), "kept");
 });
@@ -54,7 +55,7 @@ test("startNode: succeeds even if an earlier attempt crashed or found the port i
   const occupier = await members.start("x", { members: { x: members.founders["a"] ?? "" } });
   await assert.rejects(members.start("a", { counter }), { code: "addressInUse" });
   await occupier.stop();
-  const node = await members.start("a", { counter });
+  const node = await members.start("a", { counter, bootstrap: false });
   await assert.rejects(members.start("a"), { code: "locked" });
   await send(node, 1);
 });
@@ -90,7 +91,7 @@ test("startNode: when a member's data directory is wiped, the member cannot rest
   const [a, b, c] = await members.startThree();
   await c.stop();
   members.wipe("c");
-  await assert.rejects(members.start("c"), LOST_DATA);
+  await assert.rejects(members.start("c", BOOTSTRAP), LOST_DATA);
   assert.equal(existsSync(join(members.folder, "c")), false);
 
   const { address } = c;
@@ -125,9 +126,9 @@ test("wiped members that formed a second cluster shut down when an original memb
   const members = await EmbeddedMembers.prepare(t, 3);
   await Promise.all((await members.startThree()).map((node) => node.stop()));
   for (const id of ["a", "b"]) members.wipe(id);
-  await assert.rejects(members.start("a", { bootstrap: false }), { code: "notBootstrapped" });
+  await assert.rejects(members.start("a"), { code: "notBootstrapped" });
 
-  const wiped = await Promise.all([members.start("a"), members.start("b")]);
+  const wiped = await Promise.all([members.start("a", BOOTSTRAP), members.start("b", BOOTSTRAP)]);
   // They are a majority, and have a log of their own by now.
   await wiped[0].caughtUp();
   const survivor = await members.start("c");

@@ -93,7 +93,12 @@ test("cluster replacement: an embedded node reports that its cluster was replace
   const options = { id: "n1", clusterId: "test", members: { n1: address } };
   const dataDirectory = join(temporaryFolder(t), "n1");
   const failure = Promise.withResolvers<Error>();
-  await using node = await startNode({ ...options, dataDirectory, onFailure: failure.resolve });
+  await using node = await startNode({
+    ...options,
+    dataDirectory,
+    bootstrap: true,
+    onFailure: failure.resolve,
+  });
   const origin = await originAt(node.client, address);
   await assert.rejects(RawClient.connect(address, helloOfSuccessor(origin)));
   assert.match((await failure.promise).message, /from before a restore or recovery/u);

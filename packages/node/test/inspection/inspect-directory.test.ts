@@ -254,7 +254,13 @@ test("data verify: checks an embedded node's key-value store without needing the
   const { dataDirectory, listenAddress } = config;
   const application = { apply: () => Uint8Array.of(7), save: () => Uint8Array.of(1), load() {} };
   const members = { n1: listenAddress };
-  await using node = await startNode({ id: "n1", members, dataDirectory, application });
+  await using node = await startNode({
+    id: "n1",
+    members,
+    dataDirectory,
+    bootstrap: true,
+    application,
+  });
   await node.client.put("a", "1", { timeoutMs: GENEROUS_MS });
   await node.client.apply(Uint8Array.of(1), { timeoutMs: GENEROUS_MS });
   await node.stop();

@@ -17,7 +17,12 @@ import { TIMEOUT_MS } from "./limits-node.ts";
 import { filled } from "./operations.ts";
 
 const MIB = 1024 * 1024;
-const SETTINGS = { name: "n1", "data-dir": "/d", "cluster-id": "c", "initial-cluster": "n1=a:1" };
+const SETTINGS = {
+  name: "n1",
+  "data-dir": "/d",
+  "cluster-id": "c",
+  "initial-cluster": "n1=localhost:1",
+};
 
 const within = (config: NodeConfig, limitBytes: number): NodeConfig => ({
   ...config,
@@ -51,16 +56,19 @@ test("store quota: the node logs when it lowers the default quota, and warns whe
   assert.equal(notice(Infinity), "");
   assert.equal(notice(65_536), "");
   assert.match(notice(1024), /^info the store's quota is 234 MiB/u);
-  assert.match(notice(128), /^warn .* raise the limit$/u);
+  assert.match(notice(128), /^warn .* give it more$/u);
   assert.match(notice(512, { "store-max-bytes": 300 * MIB }), /^warn .* lower --store-max-bytes/u);
 });
 
-test("default quota: the daemon reads its memory limit from cgroup v1 and v2", (t) => {
+test("default quota: the daemon reads its memory limit from cgroup v1 and v2, or else takes the machine's memory", (t) => {
   const unshare = ["--map-root-user", "--mount"];
   if (spawnSync("unshare", [...unshare, "true"]).status !== 0) {
     t.skip("unshare cannot create a mount namespace here");
     return;
   }
+  const flags = Object.entries(SETTINGS).map(([key, value]) => `--${key}=${value}`);
+  const daemon = [process.execPath, QUORATED, "--check-config", ...flags];
+  const quotaRow = new RegExp(`^store-max-bytes +memory limit +${64 * MIB}$`, "mu");
   const layouts = [
     ["0::/pod\n", "pod", "memory.max", "memory.high"],
     ["4:memory:/pod\n0::/\n", "memory/pod", "memory.limit_in_bytes", "memory.soft_limit_in_bytes"],
@@ -73,11 +81,14 @@ test("default quota: the daemon reads its memory limit from cgroup v1 and v2", (
     writeFileSync(join(folder, group, hard), `${512 * MIB}\n`);
     writeFileSync(join(folder, group, soft), `${2 ** 40}\n`);
     const script = `mount --bind "$0" /sys/fs/cgroup && mount --bind "$0/membership" /proc/$$/cgroup && exec "$@"`;
-    const flags = Object.entries(SETTINGS).map(([key, value]) => `--${key}=${value}`);
-    const daemon = [process.execPath, QUORATED, "--check-config", ...flags];
     const printed = execFileSync("unshare", [...unshare, "sh", "-c", script, folder, ...daemon]);
-    assert.match(String(printed), new RegExp(`^store-max-bytes +memory limit +${64 * MIB}$`, "mu"));
+    assert.match(String(printed), quotaRow);
   }
+  const meminfo = join(temporaryFolder(t), "meminfo");
+  writeFileSync(meminfo, `MemTotal: ${512 * 1024} kB\n`);
+  const script = 'mount --bind "$0" /proc/meminfo && exec "$@"';
+  const printed = execFileSync("unshare", [...unshare, "sh", "-c", script, meminfo, ...daemon]);
+  assert.match(String(printed), quotaRow);
 });
 
 test("a node that starts over its store quota still serves reads and deletes", async (t) => {

@@ -138,10 +138,10 @@ test("when a node restarts during a recovery from quorum loss, it still requires
   const [first = "", second = ""] = endpoints;
   const members = { n1: first, n2: second };
   const settings = { "cluster-key": credentials };
-  const start = (id: string) =>
-    startNode({ id, members, dataDirectory: join(folder, id), settings });
-  await using n1 = await start("n1");
-  await using n2 = await start("n2");
+  const start = (id: string, bootstrap = false) =>
+    startNode({ id, members, dataDirectory: join(folder, id), bootstrap, settings });
+  await using n1 = await start("n1", true);
+  await using n2 = await start("n2", true);
   await until("TLS to be required", async () => {
     await n1.client.auth.change([{ kind: "requireTls" }], LONG_TIMEOUT).catch(() => null);
     return n1.status().security?.mode === "required";

@@ -105,7 +105,7 @@ test("PortSecurity: a node without a certificate closes all connections once TLS
   assert.equal((await other.dialedBy(own.port)).isOpen, false);
 });
 
-test("PortSecurity: accepting plaintext on a non-loopback address logs a warning and shows in the status", async (t) => {
+test("PortSecurity: a non-loopback address shows in the status", async (t) => {
   // This stack binds loopback, whichever host it is asked for.
   const stack: typeof systemStack = {
     ...systemStack,
@@ -117,20 +117,11 @@ test("PortSecurity: accepting plaintext on a non-loopback address logs a warning
       };
     },
   };
-  const outcome = async (
-    options: Partial<PortSecurityOptions>,
-    host: string,
-  ): Promise<unknown[]> => {
-    const { port, warnings } = await openPort(t, { ...options, stack }, host);
-    return [
-      port.status().listensBeyondLoopback,
-      warnings.filter((text) => text.includes("quorate secure")).length,
-    ];
-  };
-  assert.deepEqual(await outcome({ tls: null }, "127.0.0.1"), [false, 0]);
-  assert.deepEqual(await outcome({ tls: null }, "0.0.0.0"), [true, 1]);
-  assert.deepEqual(await outcome({}, "10.0.0.1"), [true, 1]);
-  assert.deepEqual(await outcome({ isSecure: true }, "0.0.0.0"), [true, 0]);
+  const isExposedAt = async (host: string): Promise<boolean> =>
+    (await openPort(t, { stack }, host)).port.status().listensBeyondLoopback;
+  assert.equal(await isExposedAt("127.0.0.1"), false);
+  assert.equal(await isExposedAt("0.0.0.0"), true);
+  assert.equal(await isExposedAt("10.0.0.1"), true);
 });
 
 test("PortSecurity: a rejected certificate is logged once a minute, with the remedy", async (t) => {

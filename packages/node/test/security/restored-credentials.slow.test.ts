@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { mkdirSync, utimesSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
@@ -90,6 +90,7 @@ test("restore: certificates issued after the backup work on the native and etcd 
       members: { a: `127.0.0.1:${port}` },
       dataDirectory: join(folder, name),
       settings: { ...settings, "etcd-listen": etcdPort },
+      bootstrap: more.restoreFrom === undefined,
       ...more,
     });
   const [first, second] = [join(folder, "first.snap"), join(folder, "second.snap")];
@@ -147,6 +148,7 @@ for (const isCompacted of [false, true]) {
         clusterId: "test",
         members,
         dataDirectory: join(folder, id),
+        bootstrap: !existsSync(join(folder, id)),
         settings: { ...settings, "snapshot-log-bytes": logBytes, "trailing-entries": 1 },
       });
     const [n0, n1, n2] = await Promise.all([start("n0"), start("n1"), start("n2")]);

@@ -99,7 +99,14 @@ test("embedding: the client of a node with TLS can write to a cluster whose othe
   const ports = await freePorts(3);
   const members = Object.fromEntries(ports.map((port, at) => [`n${at + 1}`, `127.0.0.1:${port}`]));
   const start = (id: string, settings = {}): ReturnType<typeof startNode> =>
-    startNode({ id, members, clusterId: "test", dataDirectory: join(folder, id), settings });
+    startNode({
+      id,
+      members,
+      clusterId: "test",
+      dataDirectory: join(folder, id),
+      bootstrap: true,
+      settings,
+    });
   await using n2 = await start("n2");
   await using _n3 = await start("n3");
   await n2.client.put("a", "1", { timeoutMs: GENEROUS_MS });

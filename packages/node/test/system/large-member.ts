@@ -1,4 +1,5 @@
 /** A process with one embedded member. It answers each message with a {@link Report}. */
+import { existsSync } from "node:fs";
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { crc32 } from "node:zlib";
 import type * as Embedding from "../../src/embedding/index.ts";
@@ -46,7 +47,8 @@ const application: Embedding.StreamingApplication = {
 const built = new URL("../../../../dist/node.js", import.meta.url).href;
 const { startNode } = (await import(built)) as typeof Embedding;
 const options = JSON.parse(process.argv[2] ?? "") as Embedding.NodeOptions;
-const node = await startNode({ ...options, application });
+const bootstrap = !existsSync(options.dataDirectory);
+const node = await startNode({ ...options, bootstrap, application });
 const delays = monitorEventLoopDelay();
 delays.enable();
 

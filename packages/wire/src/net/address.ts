@@ -1,3 +1,5 @@
+import { isIP } from "node:net";
+
 /** A host name or IP address, and a TCP port (0: any free port). */
 export interface Address {
   readonly host: string;
@@ -20,4 +22,10 @@ export function parseAddress(text: string): Address | null {
 /** The inverse of {@link parseAddress}. Puts IPv6 addresses in brackets. */
 export function formatAddress({ host, port }: Address): string {
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
+}
+
+/** Whether `host` is a loopback address, or a name that RFC 6761 reserves for one. */
+export function isLoopbackHost(host: string): boolean {
+  if (isIP(host) === 0) return /(?:^|\.)localhost\.?$/iu.test(host);
+  return /^(?:(?:::ffff:)?127\.|[0:]+1$)/iu.test(host);
 }
