@@ -318,7 +318,7 @@ test("a call that deletes, reverts or exposes a range refuses an end without a v
       () => client.deleteRange(keys),
       () => client.namespace("shop/").deleteRange(keys),
       () => op.deleteRange(keys),
-      () => client.revert(keys, { to: 1 }),
+      () => client.revert(keys, { to: new Date(1) }),
       () => client.auth.change([{ kind: "grantPermission", role: "r", type: "read", keys }]),
     ]) {
       assert.match((await refusalOf(call)).message, /for an open range, leave out/u);

@@ -114,9 +114,10 @@ test("SqliteStorage: opens again when a second crash follows a torn transaction"
   await persist(storage, { sequence: 1, hardState, entries: [large] });
   const image = crashImage(t, directory);
   await storage.close();
-  const [, second] = walFrames(join(image, "raft.db-wal"));
-  assert.ok(second !== undefined);
-  flipByte(join(image, "raft.db-wal"), second.offset + 1000);
+  const frames = walFrames(join(image, "raft.db-wal"));
+  const firstOfLast = frames[frames.slice(0, -1).findLastIndex(({ isCommit }) => isCommit) + 1];
+  assert.ok(firstOfLast?.isCommit === false);
+  flipByte(join(image, "raft.db-wal"), firstOfLast.offset + 1000);
   const reopened = await open(image);
   assert.deepEqual(reopened.recovered.entries, []);
   await persist(reopened, { sequence: 1, hardState, entries: entriesOf(1, 1, 1) });

@@ -2,7 +2,9 @@ import * as fs from "node:fs";
 import { crc32 } from "node:zlib";
 
 import { detectLostFile } from "../failures/lost-files.ts";
+import { isOutOfSpace } from "../failures/storage-error.ts";
 import type { WalFile } from "./wal-file.ts";
+import { writeMark } from "./wal-mark.ts";
 
 /**
  * How many bytes at the start of the database file are checksummed to detect an overwrite. These
@@ -31,7 +33,7 @@ export class DatabaseFiles {
   constructor(path: string, wal: WalFile) {
     this.#path = path;
     this.#wal = wal;
-    this.#descriptor = fs.openSync(path, "r");
+    this.#descriptor = fs.openSync(path, "r+");
     this.#databaseFingerprint = this.#fingerprintDatabase();
   }
 
@@ -46,6 +48,18 @@ export class DatabaseFiles {
   onCheckpoint(): void {
     this.#databaseFingerprint = this.#fingerprintDatabase();
     this.#walAtLastCheck = null;
+  }
+
+  /** Durably marks the database file as incomplete, unless a copy-on-write disk has no room. */
+  markIncomplete(): void {
+    try {
+      writeMark(this.#descriptor);
+    } catch (error) {
+      if (isOutOfSpace(error)) return;
+      throw error;
+    }
+    fs.fdatasyncSync(this.#descriptor);
+    this.#databaseFingerprint = this.#fingerprintDatabase();
   }
 
   /**
