@@ -122,7 +122,7 @@ export type { HeldWork, Holding } from "./recipes/with-lock.ts";
 export type { KeyEvent, Watch, WatchChange, WatchOptions } from "./store/watch-options.ts";
 export type { Lease, TimeToLive, TimeToLiveOptions } from "./store/lease.ts";
 export type { LeaseReference } from "./store/lease-argument.ts";
-export type { GrantLeaseOptions } from "./store/lease-calls.ts";
+export type { GrantLeaseOptions, RevokeLeaseOptions } from "./store/lease-calls.ts";
 export type { HistoryChange, HistoryOptions, HistoryStream } from "./store/history.ts";
 export type { ListResult } from "./store/list.ts";
 export * as op from "./store/op.ts";

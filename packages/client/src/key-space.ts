@@ -25,7 +25,7 @@ import { campaign, ElectionObserver, getLeader, type Leadership } from "./locks/
 import type { Keys } from "./values/keys.ts";
 import type { Lease, TimeToLive, TimeToLiveOptions } from "./store/lease.ts";
 import type { LeaseReference } from "./store/lease-argument.ts";
-import type { GrantLeaseOptions } from "./store/lease-calls.ts";
+import type { GrantLeaseOptions, RevokeLeaseOptions } from "./store/lease-calls.ts";
 import type { HistoryOptions, HistoryStream } from "./store/history.ts";
 import type { ListResult } from "./store/list.ts";
 import { lock, type Lock, type LockOptions, tryLock } from "./locks/lock.ts";
@@ -216,12 +216,16 @@ export class KeySpace {
 
   /**
    * Revokes a lease and deletes its keys atomically. Also resolves if the lease has already ended.
+   * Without `force`, a lease that the option `ttlMs` made is refused with `invalid`.
    */
-  revokeLease(lease: LeaseReference, options: OrDefault<RequestOptions> = {}): Promise<void> {
+  revokeLease(lease: LeaseReference, options: OrDefault<RevokeLeaseOptions> = {}): Promise<void> {
     return rejectOnThrow(() => this.#deps.leases.revoke(lease, options));
   }
 
-  /** Renews a lease once. Resolves with its TTL in ms, or null if the lease has ended. */
+  /**
+   * Renews a lease once. Resolves with its TTL in ms, or null if the lease has ended. A lease that
+   * the option `ttlMs` made is refused with `invalid`.
+   */
   keepLeaseAlive(
     lease: LeaseReference,
     options: OrDefault<RequestOptions> = {},

@@ -9,3 +9,4 @@ export * from "./credentials.ts";
 export * from "./index.ts";
 export { readEntries, saveBackupWithHistory } from "./backup/read-entries.ts";
 export { systemPlatform } from "./runtime/client-platform.ts";
+export { abandonLease } from "./store/lease.ts";

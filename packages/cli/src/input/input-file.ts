@@ -1,4 +1,4 @@
-import { existsSync, fstatSync } from "node:fs";
+import { existsSync, fstatSync, statSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { homedir } from "node:os";
 
@@ -31,6 +31,11 @@ export async function openInput(
     if (isPathMissing(error)) throw new CommandError("notFound", `there is no file ${file}`);
     throw fileFailure(file, "read", error);
   }
+}
+
+/** Whether an input is a regular file, as opposed to standard input, a pipe or a device. */
+export function isRegularFile(file: string): boolean {
+  return file !== "-" && (statSync(toFsPath(file), { throwIfNoEntry: false })?.isFile() ?? false);
 }
 
 /** The path to pass to `fs`: a buffer if the name is not valid UTF-8. */
