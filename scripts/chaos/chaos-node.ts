@@ -12,6 +12,8 @@ const WARNING_LEVELS = ["warn", "error", "fatal"];
  * Few old revisions are kept, so that two snapshots fit on the small disks however long the run is.
  */
 const FLAGS = [
+  // In network namespaces, the nodes have addresses beyond loopback.
+  "--insecure",
   "--cluster-id=chaos",
   "--heartbeat-ms=100",
   "--election-timeout-ms=500",
