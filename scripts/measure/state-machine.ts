@@ -2,7 +2,6 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import { LocalNodes } from "./local-nodes.ts";
@@ -13,8 +12,8 @@ const USAGE = `Usage: node --conditions=@quorate/source scripts/measure/state-ma
        node --conditions=@quorate/source scripts/measure/state-machine.ts --queue COUNT [--seconds 60]
 
 The first form compares a state machine with the store, each on fresh clusters, in three rounds. Its commands
-of 256 clients run for --seconds. The second moves a state of that many objects from defineApplication to
-defineStateMachine, loads it, and counts the elections. The third keeps that many objects in a busy queue,
+of 256 clients run for --seconds. The second builds a state of that many objects, loads it,
+and counts the elections. The third keeps that many objects in a busy queue,
 and measures the time from a leader's kill to the next put and the next command.
 `;
 const BASE_PORT = 7641;
@@ -36,10 +35,10 @@ process.once("exit", () => rmSync(folder, { recursive: true, force: true }));
 type Call = (count: number) => Promise<unknown>;
 type Figures = Record<string, number>;
 
-function writeModule(define: string, machine = LEDGER_MACHINE): string[] {
+function writeModule(machine = LEDGER_MACHINE): string[] {
   const path = join(folder, "app.mjs");
-  const source = `import { ${define} } from "${pathToFileURL(resolve("dist/client.js")).href}";
-    export default ${define}${machine};`;
+  const source = `import { defineStateMachine } from "${pathToFileURL(resolve("dist/client.js")).href}";
+    export default defineStateMachine${machine};`;
   writeFileSync(path, source);
   return ["--app", path];
 }
@@ -97,7 +96,7 @@ async function measureCalls(
 }
 
 async function measureMachine(busyMs: number): Promise<Figures> {
-  const nodes = new LocalNodes(".", BASE_PORT, false, writeModule("defineStateMachine"));
+  const nodes = new LocalNodes(".", BASE_PORT, false, writeModule());
   try {
     const app = nodes.client.application();
     await app.apply("open", ACCOUNTS);
@@ -146,7 +145,7 @@ async function compareWithStore(busyMs: number): Promise<void> {
 }
 
 async function measureQueue(objects: number, trafficMs: number): Promise<void> {
-  const flags = writeModule("defineStateMachine", QUEUE_MACHINE);
+  const flags = writeModule(QUEUE_MACHINE);
   const nodes = new LocalNodes(".", BASE_PORT, false, flags);
   try {
     for (let left = objects; left > 0; left -= CHUNK) {
@@ -159,7 +158,7 @@ async function measureQueue(objects: number, trafficMs: number): Promise<void> {
 }
 
 async function measureSize(objects: number): Promise<void> {
-  const nodes = new LocalNodes(".", BASE_PORT, false, writeModule("defineApplication"));
+  const nodes = new LocalNodes(".", BASE_PORT, false, writeModule());
   const step = async (name: string, run: () => Promise<unknown>): Promise<void> => {
     const before = await observe(nodes);
     const beganMs = performance.now();
@@ -174,17 +173,6 @@ async function measureSize(objects: number): Promise<void> {
     for (let left = objects; left > 0; left -= CHUNK) {
       await app.apply("open", Math.min(left, CHUNK));
     }
-    writeModule("defineStateMachine");
-    for (const id of ["n1", "n2"]) await nodes.runAsync("restart", id, "--timeout", "60s");
-    const [, , last] = await nodes.statuses();
-    if (last?.role === "leader") await nodes.client.moveLeader("n1");
-    await step("the last restart and the move", async () => {
-      const restart = nodes.runAsync("restart", "n3", "--timeout", "60s");
-      await Promise.all([restart, load(transfer, 1, 3000)]);
-      while ((await nodes.statuses()).some((one) => one.stateMachineLog !== "effects")) {
-        await sleep(100);
-      }
-    });
     await step("commands a second", () => load(transfer, 64, 15_000));
     await step("the first query", () => app.query("balance", 0));
     await nodes.runAsync("move-leader");

@@ -69,7 +69,11 @@ function replaceForJson(this: Record<string, unknown>, key: string, value: unkno
   // object. `this[key]` is still the Buffer.
   const original = this[key];
   if (original instanceof Uint8Array) return jsonBytes(original);
-  if (value instanceof Map) return Object.fromEntries(value);
+  if (value instanceof Map) {
+    const object = Object.fromEntries(value);
+    // Keys such as 1 and "1" would become one property.
+    return Object.keys(object).length === value.size ? object : [...value];
+  }
   if (value instanceof Set) return [...value];
   const hasNoJsonForm =
     typeof value === "bigint" || (typeof value === "number" && !Number.isFinite(value));

@@ -240,9 +240,9 @@ function assertCompilesStrictly(file: string): void {
 test("installed package: with default TypeScript settings, an application's command and query types are inferred", () => {
   writeProgram(
     "counter.ts",
-    `import { defineApplication, type StandardSchema } from "quorate/client";
+    `import { defineStateMachine, type StandardSchema } from "quorate/client";
 declare const digits: StandardSchema<number, string>;
-export default defineApplication({ n: 0 })
+export default defineStateMachine({ n: 0 })
   .command("add", digits, (state, n, { index }) => ({ sum: (state.n += n), index }))
   .query("positive", ({ n }) => (n > 0 ? n : undefined));`,
   );
@@ -250,8 +250,8 @@ export default defineApplication({ n: 0 })
     "caller.ts",
     `import { QuorateClient } from "@quorate/client";
 import { startCluster } from "quorate/node";
-import counter from "./counter.js";
-await startCluster({ application: counter });
+import type counter from "./counter.js";
+await startCluster({ settings: { app: "counter.ts" } });
 export const app = new QuorateClient().application<typeof counter>();
 export const { apply, query } = app;
 export const sum: number = (await app.apply("add", "1", { signal: undefined })).sum;

@@ -10,10 +10,22 @@ import { LocalQuorate } from "./local-quorate.ts";
 
 const LONG_TIMEOUT = ["--timeout", "60s"];
 
+const LIBRARY = new URL("../../../../dist/client.js", import.meta.url).href;
+
 function writeCounter({ stateHome }: LocalQuorate, define: string): string {
   const path = join(stateHome, `${define}.mjs`);
-  const source = `import { ${define} } from "${new URL("../../../../dist/client.js", import.meta.url).href}";
+  const source = `import { ${define} } from "${LIBRARY}";
     export default ${define}({ n: 0 }).command("add", (state) => ++state.n);`;
+  writeFileSync(path, source);
+  return path;
+}
+
+/** The counter behind the interface of bytes. Its log is that of `defineApplication`. */
+function writeCallLogger(quorate: LocalQuorate): string {
+  const path = join(quorate.stateHome, "calls.mjs");
+  const source = `import counter from ${JSON.stringify(writeCounter(quorate, "defineStateMachine"))};
+    const typed = counter();
+    export default Object.fromEntries(["apply", "save", "load", "hash"].map((one) => [one, typed[one].bind(typed)]));`;
   writeFileSync(path, source);
   return path;
 }
@@ -42,22 +54,20 @@ async function assertVerifiesOffline(quorate: LocalQuorate): Promise<void> {
 test("status follows the move to effects, after which the cluster can be recovered, but not moved back", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 2);
   const oldModule = writeCounter(quorate, "defineApplication");
-  await quorate.up("-n", "2", "--app", oldModule);
-  assert.match(
-    (await quorate.run(["up"])).stderr,
-    /^warning: defineApplication is deprecated.*\n$/u,
-  );
+  await quorate.up("-n", "2", "--app", writeCallLogger(quorate));
   assert.equal(await add(quorate), 1);
-  assert.deepEqual(await stateMachineOf(quorate), { log: "calls", waitsFor: [] });
   const refusal = await quorate.runApart(["archive", join(quorate.stateHome, "archive")]);
   assert.match(refusal.stderr, /cannot be archived[^]*defineStateMachine/u);
 
   await quorate.succeed("up", "--app", writeCounter(quorate, "defineStateMachine"));
   await quorate.succeed("restart", "n1");
-  assert.match((await quorate.run(["status"])).stderr, /do not edit.*waits for n2 to restart/u);
+  assert.match(
+    (await quorate.run(["status"])).stderr,
+    /must not be edited.*waits for n2 to restart/u,
+  );
   await quorate.succeed("stop", "n2");
   assert.deepEqual(await stateMachineOf(quorate), { log: "moving", waitsFor: ["n2 to be up"] });
-  assert.doesNotMatch((await quorate.run(["up"])).stderr, /deprecated/u);
+  await quorate.succeed("up");
   await until("effects", async () => /may be edited/u.test((await quorate.run(["status"])).stderr));
   assert.equal(await add(quorate), 2);
   assert.match((await quorate.run(["status"])).stderr, /Its state takes \S+ KiB of at most/u);
@@ -70,9 +80,9 @@ test("status follows the move to effects, after which the cluster can be recover
   const backup = join(quorate.stateHome, "counter.snap");
   await quorate.succeed("snapshot", "save", backup);
   const restore = ["up", "-n", "1", "--fresh", "-y", "--from", backup];
-  const { stderr } = await quorate.fail(1, ...restore, "--app", oldModule);
-  assert.match(stderr, /has moved to defineStateMachine[^]*has all its data/u);
-  await quorate.succeed(...restore);
+  const { stderr } = await quorate.fail(2, ...restore, "--app", oldModule);
+  assert.match(stderr, /change the word defineApplication to defineStateMachine/u);
+  await quorate.succeed(...restore, "--app", writeCounter(quorate, "defineStateMachine"));
   assert.equal(await add(quorate), 4);
   await assertVerifiesOffline(quorate);
 });

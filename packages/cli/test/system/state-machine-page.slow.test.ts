@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { existsSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { createRequire } from "node:module";
 import { join } from "node:path";
 import { test } from "node:test";
 
@@ -16,18 +15,15 @@ const THROWING_MODULE = 'setInterval(() => {}, 1000); throw new Error("oops"); e
 const HEALTHY = ["status", "--wait", "healthy", "--timeout", "60s"];
 
 /**
- * Writes a version of the ledger with these further members, and returns its path. It logs calls, so
- * a node loads it once, and uses its `hash`.
+ * Writes a version of the ledger with these further members, and returns its path. It has the
+ * interface of bytes, so a node loads it once, and uses its `hash`.
  */
 function ledgerWith({ stateHome }: LocalQuorate, name: string, members: string): string {
   const path = join(stateHome, `${name}.mjs`);
-  const source = `import ledger from "./calls.mts";
-    export default Object.assign(ledger(), { ${members} });`;
-  const calls = readFileSync(LEDGER, "utf8")
-    .replaceAll("defineStateMachine", "defineApplication")
-    .replace("quorate/client", join(REPOSITORY, "dist/client.js"))
-    .replace('"zod"', JSON.stringify(createRequire(LEDGER).resolve("zod")));
-  writeFileSync(join(stateHome, "calls.mts"), calls);
+  const source = `import ledger from ${JSON.stringify(LEDGER)};
+    const typed = ledger();
+    const methods = ["apply", "query", "save", "load", "hash"].map((one) => [one, typed[one].bind(typed)]);
+    export default { ...Object.fromEntries(methods), answersQueries: true, ${members} };`;
   writeFileSync(path, source);
   return path;
 }
@@ -171,7 +167,7 @@ test("up --app: a bad module costs one stopped node at most, and no data", async
   assert.equal(quorate.livingProcesses().length, 1);
   writeFileSync(path, THROWING_MODULE);
   assert.match((await quorate.fail(1, "start")).stderr, /code 2[^]*failed to load: oops/u);
-  await quorate.succeed("up", "--app", LEDGER);
+  await quorate.succeed("up", "--app", ledgerWith(quorate, "repaired", ""));
   await transfer();
 });
 
@@ -225,7 +221,7 @@ test("single-node cluster: a restart rejects a broken application module without
   writeFileSync(path, THROWING_MODULE);
   const { stderr } = await quorate.fail(2, "up", "--fresh", "-y");
   assert.match(stderr, /failed to load: oops[^]*is stopped, and has all its data/u);
-  await quorate.succeed("up", "--app", LEDGER);
+  await quorate.succeed("up", "--app", ledgerWith(quorate, "repaired", ""));
   await transfer();
 });
 
@@ -234,7 +230,7 @@ test("when a rolling upgrade changes the application's hash function and hashVer
   const first = ledgerWith(quorate, "v1", "hash() { return this.save(); }");
   await quorate.up("--app", first, "--http-listen", String(quorate.basePort + 3));
   const transfer = await openAccounts(quorate);
-  await quorate.succeed("up", "--app", LEDGER);
+  await quorate.succeed("up", "--app", ledgerWith(quorate, "rehashed", ""));
   await quorate.run(["restart", "n1", "--no-wait"]);
   await until("the advice", async () =>
     /n1 differs.*change its hashVersion/u.test((await quorate.run(["status"])).stderr),

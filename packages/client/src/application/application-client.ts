@@ -94,8 +94,7 @@ function encodeCall(name: string, input: unknown): Uint8Array {
 function decodeReply(reply: Uint8Array, outcomeIfUndecodable: RequestError["outcome"]): unknown {
   const status = readReplyStatus(reply);
   if (status === null) {
-    const message =
-      "the cluster's application was not made with defineApplication or defineStateMachine";
+    const message = "the cluster's application was not made with defineStateMachine";
     throw new RequestError("invalid", outcomeIfUndecodable, { message });
   }
   const value = readReplyValue(reply);

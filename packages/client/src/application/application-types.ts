@@ -10,7 +10,7 @@ export interface TypedApplication {
   readonly answersQueries: true;
   /**
    * Members compare hashes of their state to detect divergence. This is the version of that hash,
-   * as given to `defineApplication`. Hashes are compared only between members with the same
+   * as given to `defineStateMachine`. Hashes are compared only between members with the same
    * version.
    */
   readonly hashVersion: number;
@@ -34,7 +34,7 @@ export interface TypedApplication {
 
 /** A command's position in the log, and its timestamp. */
 export interface HandlerContext {
-  /** Grows with each command. With `defineApplication`, it is the index of the command's log entry. */
+  /** Grows with each command, with gaps. */
   readonly index: number;
   /** The leader's clock, in ms since 1970. It is not monotonic. */
   readonly timeMs: number;

@@ -1,3 +1,7 @@
+/*
+ * Frozen: this replays the calls that `defineApplication` logged, so its behaviour is part of the
+ * data format. New commands run in the node's handlers/, which gives other results for some calls.
+ */
 import { checkDataKey, isScalar, notDataError } from "@quorate/wire";
 
 /** Intercepts every read and write that an application's handler makes to the replicated state. */

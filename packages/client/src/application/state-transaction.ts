@@ -1,3 +1,7 @@
+/*
+ * Frozen: this replays the calls that `defineApplication` logged, so its behaviour is part of the
+ * data format. New commands run in the node's handlers/, which gives other results for some calls.
+ */
 import { dataKind, flatten, isScalar, unflatten } from "@quorate/wire";
 import { createProxy, type StateAccess } from "./state-proxy.ts";
 import { asEntries, UndoLog } from "./undo-log.ts";

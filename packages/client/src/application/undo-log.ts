@@ -1,3 +1,7 @@
+/*
+ * Frozen: this replays the calls that `defineApplication` logged, so its behaviour is part of the
+ * data format. New commands run in the node's handlers/, which gives other results for some calls.
+ */
 import { setOwn } from "@quorate/wire";
 
 /** A common interface to the entries of a Map, a Set or a plain object. */

@@ -1,3 +1,4 @@
+import { describeJsonLoss } from "@quorate/wire";
 import { visibleText } from "@quorate/wire/text";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
@@ -84,6 +85,16 @@ export function jsonDecoder<Value>(check: ValidateFunction<Value>): Decoder<Valu
       () => check(record.json()),
       (cause) => new InvalidValueError(record, cause),
     );
+}
+
+/**
+ * Guards a read whose result may be written back.
+ * @throws InvalidValueError if parsing would change the value.
+ */
+export function requireExactJson(record: StoredRecord): void {
+  const loss = describeJsonLoss(record.value, "rewrite");
+  if (loss === null) return;
+  throw new InvalidValueError(record, `${loss}. Store that part as a string, or edit its text()`);
 }
 
 /** Runs `check`. If it throws or rejects, the error is converted with `toError`. */

@@ -21,7 +21,7 @@ import { leaseArgument } from "../store/lease-argument.ts";
 import { deleteRange, put as putOperation } from "../store/operations.ts";
 import type { Step } from "../store/step.ts";
 import type { Branches } from "../store/transaction.ts";
-import { quotedKey } from "./decoder.ts";
+import { quotedKey, requireExactJson } from "./decoder.ts";
 import { keyId, TxReads } from "./tx-reads.ts";
 import { ttlOption } from "../store/ttl-leases.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
@@ -193,7 +193,7 @@ class TxAttempt implements Tx {
       if (put !== null) kvs.push(uncommittedRecord(key, put));
     }
     kvs.sort((a, b) => Buffer.compare(a.key, b.key));
-    return { kvs: limit === 0 ? kvs : kvs.slice(0, limit) };
+    return { kvs: (limit === 0 ? kvs : kvs.slice(0, limit)).map(withExactJson) };
   }
 
   put(key: ByteSource, value: ByteSource, options?: OrDefault<TxPutOptions>): void {
@@ -353,3 +353,15 @@ export function uncommittedRecord(
 ): StoredRecord {
   return storedRecord({ key, value, createRevision: 0, modRevision: 0, version: 0, lease });
 }
+
+/** What a transaction parses, it may write back. */
+function withExactJson(record: StoredRecord): StoredRecord {
+  return Object.defineProperty(record, "json", EXACT_JSON_METHOD);
+}
+
+const EXACT_JSON_METHOD: PropertyDescriptor = {
+  value(this: StoredRecord): unknown {
+    requireExactJson(this);
+    return storedRecord(this).json();
+  },
+};

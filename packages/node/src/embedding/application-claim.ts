@@ -13,8 +13,23 @@ const MUST_BE_SYNC_HINTS: Readonly<Record<string, string>> = {
   load: ": to load asynchronously, replace it with loadChunks",
 };
 
-/** As in `apply(command, dryRun = false)`, which the context would turn on for the whole log. */
-const OWN_SECOND_PARAMETER = /^[^(]*\([^,()]*,\s*[\w$]+\s*=\s*(?:true|false|[!\d"'`+-])/u;
+const COMMENT_OR_STRING = /\/\/.*|\/\*[^]*?\*\/|(["'`])(?:\\[^]|(?!\1)[^\\])*\1/gu;
+const PLAIN_DEFAULT = /^[\p{ID_Continue}$]+=[!+-]*(?:(?:true|false|NaN|Infinity)$|\.?\d|")/u;
+
+export const DEFINE_APPLICATION_REMEDY =
+  "change the word defineApplication to defineStateMachine, and nothing else (docs/guides/state-machine.md#move-from-defineapplication)";
+
+/** An application that has all its methods, but would change or lose data. */
+export class UnsafeApplicationError extends TypeError {
+  readonly problem: string;
+  readonly remedy: string;
+
+  constructor(problem: string, remedy: string) {
+    super(`${problem}; ${remedy}`);
+    this.problem = problem;
+    this.remedy = remedy;
+  }
+}
 
 const claimedApplications = new WeakSet<AnyApplication>();
 /**
@@ -95,17 +110,34 @@ export function validateApplication(application: AnyApplication): void {
   }
   validateHashVersion(application);
   if (SCREEN_COMMAND in methods && stateMachineCodeOf(application) === null) {
-    throw new TypeError(
-      "defineApplication is gone: change that word to defineStateMachine, and nothing else",
+    throw new UnsafeApplicationError("defineApplication was removed", DEFINE_APPLICATION_REMEDY);
+  }
+  // The context would turn the flag of `apply(command, dryRun = false)` on for the whole log.
+  if (PLAIN_DEFAULT.test(secondParameterOf(methods["apply"] as object))) {
+    throw new UnsafeApplicationError(
+      "application.apply has a second parameter of its own, where the node passes { index, timeMs }",
+      "remove that parameter, or only its default if it is meant for the context",
     );
   }
-  if (
-    OWN_SECOND_PARAMETER.test(String(methods["apply"]).replaceAll(/\/\/.*|\/\*[^]*?\*\//gu, ""))
-  ) {
-    throw new TypeError(
-      "the second parameter of application.apply is { index, timeMs }: remove its default, or the parameter",
-    );
+}
+
+/** Its source, without spaces, comments and the contents of strings. Empty if there is none. */
+function secondParameterOf(method: object): string {
+  const source = Function.prototype.toString
+    .call(method)
+    .replaceAll(COMMENT_OR_STRING, (text) => (text.startsWith("/") ? "" : '""'))
+    .replaceAll(/\s/gu, "");
+  const parameters: string[] = [];
+  let [depth, start] = [0, 0];
+  for (const { 0: token, index } of source.matchAll(/[()[\]{},]|=>/gu)) {
+    if (depth === 0 && token === "=>") break;
+    if (depth === 1 && ",)".includes(token)) parameters.push(source.slice(start, index));
+    if (depth === 1 && token === ")") break;
+    if (depth === 0 || (depth === 1 && token === ",")) start = index + 1;
+    if ("([{".includes(token)) depth += 1;
+    if (")]}".includes(token)) depth -= 1;
   }
+  return parameters[1] ?? "";
 }
 
 function validateHashVersion({ hashVersion = 0 }: AnyApplication): void {

@@ -8,7 +8,11 @@ import { importDefault, instantiate } from "../handlers/module-export.ts";
 import { ThreadRunner } from "../handlers/thread-runner.ts";
 import { type CallReplayer, LoggedMachine } from "../kv/logged-machine.ts";
 import { systemClock } from "../server/system-clock.ts";
-import { validateApplication } from "./application-claim.ts";
+import {
+  DEFINE_APPLICATION_REMEDY,
+  UnsafeApplicationError,
+  validateApplication,
+} from "./application-claim.ts";
 
 const EXPORT_EXAMPLE = "export default () => new MyApplication()";
 const THREAD_REMEDY =
@@ -114,19 +118,27 @@ async function withConfigError<T>(
   try {
     return await step();
   } catch (error) {
-    const problem = `${path} ${failureText}: ${error instanceof Error ? error.message : String(error)}`;
-    const isCommonJs =
-      error instanceof Error &&
-      error.name === "SyntaxError" &&
-      !/\.m[jt]s$/u.test(path) &&
-      MODULE_SYNTAX_ERROR.test(error.message);
-    const knownRemedy = isCommonJs
-      ? COMMONJS_REMEDY
-      : REMEDIES.get((Object(error) as { code?: unknown }).code);
+    const message = error instanceof Error ? error.message : String(error);
+    const problem =
+      error instanceof UnsafeApplicationError
+        ? `${path} is refused: ${error.problem}`
+        : `${path} ${failureText}: ${message}`;
+    const knownRemedy = error instanceof Error ? remedyFor(path, error) : undefined;
     const fault = { key: "app", problem, remedy: knownRemedy ?? remedy };
     const failure = Object.assign(new ConfigError([fault]), { cause: error });
     // A test runner shows only the message.
     if (knownRemedy !== undefined) failure.message += `; ${knownRemedy}`;
     throw failure;
   }
+}
+
+function remedyFor(path: string, error: Error & { readonly code?: unknown }): string | undefined {
+  if (error instanceof UnsafeApplicationError) return error.remedy;
+  // An import fails with a SyntaxError, and a call after `require` with a TypeError. Both name it.
+  if (/\bdefineApplication\b(?!\.\w)/u.test(error.message)) return DEFINE_APPLICATION_REMEDY;
+  const isCommonJs =
+    error.name === "SyntaxError" &&
+    !/\.m[jt]s$/u.test(path) &&
+    MODULE_SYNTAX_ERROR.test(error.message);
+  return isCommonJs ? COMMONJS_REMEDY : REMEDIES.get(error.code);
 }

@@ -14,7 +14,7 @@ import type { ApplicationCommand, MachineEntry } from "./commands/kv-command.ts"
 import { LoggedMachine } from "./logged-machine.ts";
 
 const NEEDS_STATE_MACHINE =
-  "the cluster has moved to defineStateMachine, which cannot be undone: start this node with a module that uses it";
+  "the cluster runs a state machine from defineStateMachine: start this node with a module that uses it";
 
 type FailureHandler = (
   method: ApplicationErrorCode,

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { ALL_KEYS, InvalidValueError, op } from "@quorate/client/lib";
+import { ALL_KEYS, InvalidValueError, json, op } from "@quorate/client/lib";
 import { z } from "zod";
 import { type Scene, test } from "./scene.ts";
 
@@ -128,4 +128,30 @@ test("json: concurrent updates are all applied, and keep the key's TTL unless an
   assert.ok(((await scene.until(space.expiresInMs("n"))) ?? Infinity) <= 59_000);
   await scene.until(add({ lease: null }));
   assert.equal(await scene.until(space.expiresInMs("n")), Infinity);
+});
+
+test("json: an update or a transaction refuses to parse what it would write back changed", async (scene) => {
+  const space = await spaceOf(scene);
+  const rewrites = [
+    () => space.json().update("k", (value) => value),
+    () => space.transact(async (tx) => tx.put("k", json((await tx.get("k")).found?.json()))),
+  ];
+  const stored = async () => Buffer.from((await space.get("k")).found?.value ?? []);
+  const play = async (): Promise<void> => {
+    const rounded = ["1234567890123456789", "-9007199254740993", "9007199254740993.0"];
+    const lossy = rounded.map((id) => Buffer.from(String.raw`{"a\\":[${id}]}`));
+    for (const value of [...lossy, Buffer.from('"\u00E9"', "latin1")]) {
+      await space.put("k", value);
+      for (const rewrite of rewrites) {
+        await assert.rejects(rewrite(), { code: "invalidValue", message: /round the|not UTF-8/u });
+      }
+      assert.deepEqual(await stored(), value);
+      assert.ok((await space.json().get("k")).found !== null);
+    }
+    const exact = json([2 ** 53 - 1, 2 ** 60, 1e300, 1 / 3, 1e15 + 0.5, 'a"1234567890123456789']);
+    await space.put("k", exact);
+    for (const rewrite of rewrites) await rewrite();
+    assert.equal(String(await stored()), exact);
+  };
+  await scene.until(play());
 });

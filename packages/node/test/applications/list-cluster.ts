@@ -12,6 +12,7 @@ import type { Scene } from "./scene.ts";
 
 /** What a member's module says when the member starts. */
 interface Module {
+  /** Stands for a member of 0.8 with `defineApplication`, which logs and runs the calls. */
   readonly logsCalls?: boolean;
   /** `add` appends it to each item, so it shows which code has run. */
   readonly suffix?: string;

@@ -39,8 +39,10 @@ test("json: a value that JSON cannot represent is rejected with the path of the 
   await scene.until(values.put("k", { at: new Date(0), absent: undefined, none: null }));
   const { found } = await scene.until(client.get("k"));
   assert.equal(found?.text(), '{"at":"1970-01-01T00:00:00.000Z","none":null}');
-  // The function of 0.1 refuses only promises.
-  assert.equal(json([new Set([1]), Number.NaN, undefined]), "[{},null,null]");
+  for (const part of [new Set([1]), new Map(), Number.NaN, undefined, () => 1, new Error("a")]) {
+    assert.throws(() => json({ a: [part] }), invalid(/^value\.a\[0\]: .*JSON can carry/u));
+  }
+  assert.equal(json({ at: new Date(0), absent: undefined, none: null }), found?.text());
   assert.throws(() => json(promise), invalid(/^value: .*await it/u));
   assert.throws(() => json({ a: [promise] }), invalid(/^value\.a\[0\]: /u));
 });

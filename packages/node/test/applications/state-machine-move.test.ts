@@ -1,11 +1,13 @@
 /* A cluster moves from defineApplication to defineStateMachine. */
 import assert from "node:assert/strict";
+import type { RequestError } from "@quorate/client/lib";
 import type { DeploymentOptions } from "../../../sim/src/applications/deployment.ts";
 import { DEFAULT_STORE_LIMITS, MACHINE_QUOTA_FACTOR } from "../../src/kv/state/store-limits.ts";
 import { ListCluster } from "./list-cluster.ts";
 import { type Scene, test } from "./scene.ts";
 
 const OLD = { logsCalls: true };
+const NOT_MOVED = { code: "notUpgraded", outcome: "notApplied" };
 const EDITED = { suffix: " edited" };
 /** More parts than a leader has in flight at once. */
 const LARGE_BYTES = 2_000_000;
@@ -56,39 +58,42 @@ test("move to effects: members restart one at a time under load, and every comma
   const load = ["a", "b"].map(async (name) => {
     const program = scene.program(name, { endpoints: cluster.endpoints });
     for (let count = 0; !end.signal.aborted; count++) {
-      const length = await program.client.application().apply("add", `${name}${count}`);
-      assert.equal(items[Number(length) - 1], undefined);
-      items[Number(length) - 1] = `${name}${count}`;
+      const length = await program.client
+        .application()
+        .apply("add", `${name}${count}`)
+        .catch((error: RequestError) => {
+          assert.deepEqual([error.code, error.outcome], ["notUpgraded", "notApplied"]);
+          return null;
+        });
+      if (length !== null) {
+        assert.equal(items[Number(length) - 1], undefined);
+        items[Number(length) - 1] = `${name}${count}`;
+      }
       await program.sleep(40);
     }
   });
-  await cluster.restart(["n1"]);
-  await cluster.restart(["n2"]);
-  assert.deepEqual(cluster.logKinds, ["moving", "moving", "calls"]);
-  await cluster.restart(["n3"]);
+  for (const host of cluster.hosts) await cluster.restart([host]);
   await untilMoved(scene, cluster);
+  await scene.runFor(1000);
   end.abort();
   await scene.until(Promise.all(load));
   assert.ok(cluster.begun.includes("add"));
   await cluster.assertItems(items);
 });
 
-test("move to effects: a held upgrade keeps logging calls, and can go back, until it is finished", async (scene) => {
-  const cluster = new ListCluster(scene, { holdUpgrades: true });
-  // Without its last founder, the cluster does not upgrade itself, so it can be given the level of 0.5.
-  await cluster.restart(["n1", "n2"], OLD);
-  cluster.leader?.proposeInSession({ kind: "upgrade", level: 10 }, null, () => undefined);
-  await cluster.apply("add", "old");
-  await cluster.restart(cluster.hosts);
-  await cluster.apply("add", "held");
-  assert.deepEqual(cluster.logKinds, ["moving", "moving", "moving"]);
-  await cluster.restart(["n1"], OLD);
-  await cluster.assertItems(["old", "held"]);
-  await cluster.restart(["n1"]);
-  await scene.until(cluster.client.finishUpgrade());
+test("move to effects: an upgraded leader logs no call, and answers queries, until the last member has the new word", async (scene) => {
+  const cluster = await startWithCalls(scene);
+  await cluster.restart(["n1", "n2"]);
+  await makeLeader(scene, cluster, "n1");
+  await assert.rejects(scene.until(cluster.list.apply("add", "early", { timeoutMs: 1000 })), {
+    ...NOT_MOVED,
+    message: /start or upgrade them/u,
+  });
+  await cluster.assertItems(["old"]);
+  await cluster.restart(["n3"]);
   await untilMoved(scene, cluster);
   await cluster.apply("add", "new");
-  await cluster.assertItems(["old", "held", "new"]);
+  await cluster.assertItems(["old", "new"]);
 });
 
 for (const [title, third, winner] of [
@@ -107,13 +112,16 @@ for (const [title, third, winner] of [
   });
 }
 
-test("move to effects: after a leader crashes between the state's parts, calls go on, and the next attempt has them", async (scene) => {
+test("move to effects: after a leader crashes between the state's parts, no call is logged, and the next attempt has the whole state", async (scene) => {
   const cluster = await moveInParts(scene, ({ leader }) => leader?.crash());
-  await cluster.apply("add", "between");
+  await assert.rejects(
+    scene.until(cluster.list.apply("add", "between", { timeoutMs: 2000 })),
+    NOT_MOVED,
+  );
   assert.ok(!cluster.logKinds.includes("effects"));
   cluster.start();
   await untilMoved(scene, cluster);
-  await cluster.assertItems(["old", LARGE_BYTES, "between"]);
+  await cluster.assertItems(["old", LARGE_BYTES]);
 });
 
 test("move to effects: a member restarts from a snapshot that it took between the state's parts", async (scene) => {
@@ -147,14 +155,12 @@ test("move to effects: every member takes a snapshot, and edited handlers change
   await cluster.assertItems(["old", "moved", "new edited"]);
 });
 
-for (const source of ["snapshot", "log"]) {
-  test(`move to effects: a member with defineApplication stops at the effects in its ${source}, and says why`, async (scene) => {
-    const cluster = source === "snapshot" ? await startWithCalls(scene) : new ListCluster(scene);
-    await cluster.restart(cluster.hosts);
-    await untilMoved(scene, cluster);
-    await assert.rejects(cluster.restart(["n1"], OLD), /has moved to defineStateMachine/u);
-  });
-}
+test("move to effects: a member whose module does not use defineStateMachine stops at the first effects, and says why", async (scene) => {
+  const cluster = new ListCluster(scene);
+  await cluster.restart(cluster.hosts);
+  await untilMoved(scene, cluster);
+  await assert.rejects(cluster.restart(["n1"], OLD), /defineStateMachine: start this node/u);
+});
 
 for (const [sizeBytes, kind] of [
   [39_000, "effects"],
@@ -168,7 +174,9 @@ for (const [sizeBytes, kind] of [
     await scene.runFor(10_000);
     assert.deepEqual(cluster.logKinds, [kind, kind, kind]);
     await scene.until(cluster.client.put("k", "v"));
-    await cluster.apply("add", "new");
-    await cluster.assertItems(["old", sizeBytes, "new"]);
+    const added = scene.until(cluster.list.apply("add", "new", { timeoutMs: 1000 }));
+    if (kind === "effects") await added;
+    else await assert.rejects(added, { ...NOT_MOVED, message: /store-max-bytes well above/u });
+    await cluster.assertItems(["old", sizeBytes, ...(kind === "effects" ? ["new"] : [])]);
   });
 }

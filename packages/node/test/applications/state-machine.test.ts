@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { readReplyStatus } from "@quorate/wire";
 import type { DeploymentOptions } from "../../../sim/src/applications/deployment.ts";
 import { SimDevice } from "../../../sim/src/disk/sim-device.ts";
 import { DEFAULT_STORE_LIMITS, MACHINE_QUOTA_FACTOR } from "../../src/kv/state/store-limits.ts";
@@ -155,4 +156,23 @@ test("state machine: a command whose handler outlasts the disk's space is refuse
   device.otherProgramsBytes = 0;
   assert.equal(await cluster.apply("add", "second"), 2);
   await cluster.assertItems(["first", "second"]);
+});
+
+test("state machine: a call in JSON is refused if an integer would be rounded", async (scene) => {
+  const { client } = await start(scene);
+  const statusOf = async (reply: Promise<Uint8Array | null>) =>
+    readReplyStatus((await scene.until(reply)) ?? assert.fail());
+  for (const id of ["1234567890123456789", "1234567890123456800", "[-9007199254740993]"]) {
+    assert.equal(await statusOf(client.apply(`add ${id}`)), "invalid");
+    assert.equal(await statusOf(client.query(`at ${id}`)), "invalid");
+  }
+  for (const id of [
+    "9007199254740991",
+    '"1234567890123456789"',
+    "0.12345678901234567890",
+    "1e30",
+  ]) {
+    assert.equal(await statusOf(client.apply(`add ${id}`)), "ok");
+  }
+  assert.equal(await scene.until(client.application().apply("add", 2n ** 63n + 1n)), 6);
 });

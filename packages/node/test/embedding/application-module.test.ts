@@ -42,6 +42,16 @@ test("app: a bad module is refused before the data directory is created", async 
     ["export default () => {};", /apply must be a function/u],
     ['export default () => { throw new Error("oops"); };', /oops/u],
     [`export default { ...${ECHO}, hashVersion: 32 };`, /from 0 to 31/u],
+    [`import { defineApplication } from "node:fs"; export default 1;`, /change the word/u],
+    [`export default ({}).defineApplication({});`, /change the word/u],
+    [
+      `export default { ...${ECHO}, [Symbol.for("quorate.screenCommand")]() {} };`,
+      /removed; change the word/u,
+    ],
+    [
+      `export default { ...${ECHO}, apply(command, dryRun = false) {} };`,
+      /refused: .*; remove that parameter/u,
+    ],
   ] as const;
   for (const [at, [source, message]] of cases.entries()) {
     const app = join(folder, `${at}.mjs`);

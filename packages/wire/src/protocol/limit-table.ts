@@ -350,6 +350,12 @@ export const commandEffectsBytes: Limit = {
   meaning: "the changes and result of a command, or a 32nd of `store-max-bytes` if that is less",
   beyond: { native: "fails the command" },
 };
+export const commandResultBytes: Limit = {
+  value: 8_387_584,
+  unit: "bytes",
+  meaning: "the result of a command, which must fit into a frame",
+  beyond: { native: "fails the command" },
+};
 
 /* ## Fault injection */
 

@@ -1,12 +1,9 @@
-import { describeStateSize, type NodeStatus } from "@quorate/wire";
+import { describeStateSize } from "@quorate/wire";
 
 import type { Painter } from "../../output/colors.ts";
 import type { Hints } from "../../shell/hints.ts";
 import { leaderStatus } from "../health/node-health.ts";
 import type { ClusterReport } from "../health/report-types.ts";
-
-/** The first data format whose log can hold effects. */
-const EFFECTS_FORMAT = 12;
 
 // A type, so that it is a JSON value.
 export type StateMachineReport = {
@@ -29,19 +26,12 @@ export function reportStateMachine({ nodes, leader }: ClusterReport): StateMachi
     if (status === null) return `${id} to be up`;
     return status.stateMachineLog === "moving" ? [] : `${id} to restart with defineStateMachine`;
   });
-  if (members.some(({ status }) => isHeldBelowEffects(status))) {
-    waitsFor.push("quorate finish-upgrade");
-  }
   if (waitsFor.length === 0) {
     waitsFor.push(
       "a leader that reaches every member to log the state; if that lasts, see the leader's log",
     );
   }
   return { log: "moving", waitsFor };
-}
-
-function isHeldBelowEffects(status: NodeStatus | null): boolean {
-  return status?.isUpgradeHeld === true && (status.format ?? 0) < EFFECTS_FORMAT;
 }
 
 export function stateMachineLines(report: ClusterReport, paint: Painter, hints: Hints): string[] {
@@ -51,7 +41,7 @@ export function stateMachineLines(report: ClusterReport, paint: Painter, hints: 
     effects: "The state machine logs effects, so its handlers may be edited.",
     calls:
       "The state machine logs calls, so do not edit its handlers. To log effects, replace defineApplication with defineStateMachine.",
-    moving: `${paint("warning", "!")} The state machine does not log effects yet, so do not edit its handlers. It waits for ${hints.rewrite(machine.waitsFor.join(", and for "))}`,
+    moving: `${paint("warning", "!")} The state machine takes no commands yet, and its handlers must not be edited. It waits for ${hints.rewrite(machine.waitsFor.join(", and for "))}`,
   };
   const leader = leaderStatus(report);
   const size = leader === null ? null : describeStateSize(leader);

@@ -1,3 +1,4 @@
+/* Frozen: only a cluster whose log holds calls of `defineApplication` comes here. */
 import type { NodeId } from "@quorate/wire";
 import { pacedMs } from "@quorate/wire";
 import type { Forwarder } from "../forwarding/forwarder.ts";

@@ -7,12 +7,13 @@ import { until } from "@quorate/testkit/eventually";
 import { temporaryFolder } from "../../../../testkit/src/temporary-folder.ts";
 import { ACCEPTED } from "../api-client.ts";
 import { TIMEOUT_MS } from "../limits-node.ts";
-import type { Trials } from "./trial.ts";
+import type { Trial, Trials } from "./trial.ts";
 
 const MODULE = `
 import { defineStateMachine } from "${new URL("../../../../../dist/client.js", import.meta.url).href}";
 export default defineStateMachine({ text: "" })
   .command("fill", Number, (state, length) => { state.text = "x".repeat(length); })
+  .command("echo", Number, (state, length) => { state.text = "x"; return "x".repeat(length); })
   .command("take", (state) => { const { length } = state.text; state.text = ""; return length; });`;
 
 export function writeTrialModule(t: TestContext): string {
@@ -21,25 +22,44 @@ export function writeTrialModule(t: TestContext): string {
   return path;
 }
 
+type Call = (name: string, input?: number) => Promise<Uint8Array>;
+
+async function connect({ server, raw }: Parameters<Trial>[1]): Promise<Call> {
+  await until("effects to begin", () => server.status().stateMachineLog === "effects");
+  return async (name, input) => {
+    const reply = await raw.ask(
+      { type: "Apply", command: encodeTypedCall(name, input) },
+      TIMEOUT_MS,
+    );
+    assert.ok(reply.type === "ApplyReply", JSON.stringify(reply));
+    return reply.answer;
+  };
+}
+
+/** A failure states its size, which shows what the encoding adds to the text. */
+async function measureOverhead(call: Call, name: string, limitBytes: number): Promise<number> {
+  const failure = String(readReplyValue(await call(name, limitBytes)));
+  const overheadBytes = Number(/takes? (\d+) bytes/u.exec(failure)?.[1]) - limitBytes;
+  assert.ok(overheadBytes > 0 && overheadBytes < 100, failure);
+  return overheadBytes;
+}
+
 export const STATE_MACHINE_TRIALS: Trials = {
-  commandEffectsBytes: async (amount, { server, raw }) => {
-    const call = async (name: string, input?: number): Promise<Uint8Array> => {
-      const reply = await raw.ask(
-        { type: "Apply", command: encodeTypedCall(name, input) },
-        TIMEOUT_MS,
-      );
-      assert.ok(reply.type === "ApplyReply", JSON.stringify(reply));
-      return reply.answer;
-    };
-    await until("effects to begin", () => server.status().stateMachineLog === "effects");
-    // A failure states its size, which shows what the encoding adds to the text.
-    const { value } = LIMITS.commandEffectsBytes;
-    const failure = String(readReplyValue(await call("fill", value)));
-    const overheadBytes = Number(/take (\d+) bytes/u.exec(failure)?.[1]) - value;
-    assert.ok(overheadBytes > 0 && overheadBytes < 100, failure);
+  commandEffectsBytes: async (amount, node) => {
+    const call = await connect(node);
+    const length = amount - (await measureOverhead(call, "fill", LIMITS.commandEffectsBytes.value));
     return async () => {
-      const isAccepted = readReplyStatus(await call("fill", amount - overheadBytes)) === "ok";
-      assert.equal(readReplyValue(await call("take")), isAccepted ? amount - overheadBytes : 0);
+      const isAccepted = readReplyStatus(await call("fill", length)) === "ok";
+      assert.equal(readReplyValue(await call("take")), isAccepted ? length : 0);
+      return isAccepted ? ACCEPTED : "fails the command";
+    };
+  },
+  commandResultBytes: async (amount, node) => {
+    const call = await connect(node);
+    const length = amount - (await measureOverhead(call, "echo", LIMITS.commandResultBytes.value));
+    return async () => {
+      const isAccepted = readReplyStatus(await call("echo", length)) === "ok";
+      assert.equal(readReplyValue(await call("take")), isAccepted ? 1 : 0);
       return isAccepted ? ACCEPTED : "fails the command";
     };
   },
