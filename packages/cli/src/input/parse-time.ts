@@ -1,23 +1,10 @@
 import { plainSpelling } from "@quorate/wire/text";
 
+import { parseDuration } from "../shell/durations.ts";
 import { CommandError } from "../shell/errors.ts";
 
 const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;
-
-const UNITS: readonly (readonly [name: RegExp, unitMs: number])[] = [
-  [/^ms$/u, 1],
-  [/^(?:s|secs?|seconds?)$/u, 1_000],
-  [/^(?:m|mins?|minutes?)$/u, MINUTE_MS],
-  [/^(?:h|hrs?|hours?)$/u, 60 * MINUTE_MS],
-  [/^(?:d|days?)$/u, DAY_MS],
-  [/^(?:w|weeks?)$/u, 7 * DAY_MS],
-];
-/**
- * Matches one number with its unit, such as `1.5h` in `1.5h ago`. A decimal comma is accepted, as
- * in `1,5h`. But `1,500` is rejected, because that comma could also be a thousands separator.
- */
-const AGE_PART = /(\d{1,9}(?:\.\d+|,\d{1,2})?) ?([a-z]+) ?/gu;
 
 const DAY_PATTERN = /(?<day>\d{4}-\d\d-\d\d|today|yesterday)/u.source;
 const TIME_OF_DAY_PATTERN =
@@ -37,10 +24,10 @@ const DATE_TIME_PATTERN = new RegExp(
  * by a change of daylight saving time.
  */
 export function parseTime(text: string, nowMs: number = Date.now()): Date {
-  rejectMonthUnit(text);
   const normalized = plainSpelling(text).toLowerCase().replaceAll(/\s+/gu, " ").trim();
-  const ageMs = normalized.endsWith("ago") ? parseAge(normalized.slice(0, -3)) : null;
-  const instants = ageMs === null ? parseInstants(normalized, nowMs) : [nowMs - ageMs];
+  const age = /^(.*)ago$/isu.exec(plainSpelling(text))?.[1];
+  const ageMs = age === undefined ? null : parseDuration(age, Infinity);
+  const instants = ageMs === null ? parseInstants(normalized, nowMs) : [nowMs - Math.round(ageMs)];
   if (instants === null || instants.some((instantMs) => instantMs < 0)) {
     throw invalidTimeError(text, normalized);
   }
@@ -71,31 +58,6 @@ export function formatTime(time: Date): string {
   if (offsetMs === 0) return `${local}Z`;
   const offset = new Date(Math.abs(offsetMs)).toISOString().slice(11, 16);
   return `${local}${offsetMs < 0 ? "-" : "+"}${offset}`;
-}
-
-/**
- * Rejects the unit `M`, which is ambiguous: other programs read `6M` as six months. Call before the
- * text is put in lower case.
- */
-export function rejectMonthUnit(text: string): void {
-  if (!/\d\s*M(?![A-Za-z])/u.test(plainSpelling(text))) return;
-  throw new CommandError("usage", `the M in "${text}" could mean minutes or months`, {
-    try: ["write minutes as 30m, and months in days, such as 180d"],
-  });
-}
-
-/**
- * Parses a duration such as `1h 30m` or `2 days` into milliseconds. Returns null if the text is not
- * a duration. A day always counts as 24 hours.
- */
-export function parseAge(text: string): number | null {
-  let ageMs = 0;
-  const rest = text.replaceAll(AGE_PART, (_, count: string, unit: string) => {
-    const unitMs = UNITS.find(([name]) => name.test(unit))?.[1] ?? Number.NaN;
-    ageMs += Number(count.replace(",", ".")) * unitMs;
-    return "";
-  });
-  return text !== "" && rest === "" && !Number.isNaN(ageMs) ? Math.round(ageMs) : null;
 }
 
 /**
@@ -153,7 +115,7 @@ function invalidTimeError(text: string, normalized: string): CommandError {
   if (/^\d+$/u.test(normalized)) {
     return new CommandError("usage", message, { try: [`--to-rev ${normalized}   (a revision)`] });
   }
-  if (parseAge(normalized) !== null) {
+  if (parseDuration(text, Infinity) !== null) {
     return new CommandError("usage", message, { try: [`"${normalized} ago"   (with the quotes)`] });
   }
   return new CommandError("usage", message, {

@@ -1,15 +1,16 @@
 import { plainSpelling } from "@quorate/wire/text";
 
-const UNITS_MS: Readonly<Record<string, number>> = {
-  ms: 1,
-  s: 1_000,
-  sec: 1_000,
-  m: 60_000,
-  min: 60_000,
-  h: 3_600_000,
-  d: 86_400_000,
-};
-const PART = /(?<count>\d+(?:_\d+)*(?:[.,]\d+)?) ?(?<unit>ms|sec|s|min|m|h|d)(?: |$|(?=\d))/uy;
+import { CommandError } from "./errors.ts";
+
+const UNITS: readonly (readonly [name: RegExp, unitMs: number])[] = [
+  [/^ms$/iu, 1],
+  [/^(?:s|secs?|seconds?)$/iu, 1_000],
+  [/^(?:m|mins?|minutes?)$/iu, 60_000],
+  [/^(?:h|hrs?|hours?)$/iu, 3_600_000],
+  [/^(?:d|days?)$/iu, 86_400_000],
+  [/^(?:w|weeks?)$/iu, 7 * 86_400_000],
+];
+const PART = /(?<count>\d+(?:_\d+)*(?:[.,]\d+)?)\s*(?<unit>[A-Za-z]+)\s*/uy;
 
 /**
  * Matches counts such as `1,500`, which are rejected because they mean 1.5 in some locales and 1500
@@ -20,17 +21,23 @@ const AMBIGUOUS = /^0*[1-9]\d*,\d{3}$/u;
 const DURATION_MAX_MS = 24 * 3_600_000;
 
 /**
- * Parses a duration of at most `maxMs` into ms: `500ms`, `1.5m`, `1,5 s`, `3 min 2 s`. Accepts the
- * output of {@link formatDuration}. Returns null if the text is invalid or ambiguous.
+ * Parses a duration of at most `maxMs` into ms: `500ms`, `1.5m`, `1,5 s`, `3 min 2 s`, `2 weeks`.
+ * Accepts the output of {@link formatDuration}. Returns null if the text is invalid or ambiguous.
+ * @throws CommandError `usage` for the unit `M`, which other programs read as months.
  */
 export function parseDuration(text: string, maxMs: number = DURATION_MAX_MS): number | null {
-  const plain = plainSpelling(text).toLowerCase().replace(/^\+/u, "");
+  const plain = plainSpelling(text).replace(/^\+/u, "");
   let durationMs = 0;
   let lastUnitMs = Infinity;
   PART.lastIndex = 0;
   for (let end = 0; end < plain.length; end = PART.lastIndex) {
     const { count = "", unit = "" } = PART.exec(plain)?.groups ?? {};
-    const unitMs = UNITS_MS[unit] ?? Infinity;
+    if (unit === "M") {
+      throw new CommandError("usage", `the M in "${text}" could mean minutes or months`, {
+        try: ["write minutes as 30m, and months in days, such as 180d"],
+      });
+    }
+    const unitMs = UNITS.find(([name]) => name.test(unit))?.[1] ?? Infinity;
     // Each part must have a smaller unit than the one before.
     if (unitMs >= lastUnitMs || AMBIGUOUS.test(count)) return null;
     lastUnitMs = unitMs;

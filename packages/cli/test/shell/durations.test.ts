@@ -37,6 +37,22 @@ test("parseDuration: refuses a bare number, signs, unknown units and more than a
   }
 });
 
+test("parseDuration: reads long units, and more than a day if the caller allows it", () => {
+  assert.equal(parseDuration("1 Hour 30 minutes"), 5_400_000);
+  assert.equal(parseDuration("2w 1d", Infinity), 15 * 86_400_000);
+  for (const text of ["6mo", "6 months", "1y"]) assert.equal(parseDuration(text, Infinity), null);
+});
+
+test("parseDuration: refuses the unit M, which could mean minutes or months", () => {
+  for (const text of ["6M", "6 M", "1.5M", "1h6M", "6M30s", "６Ｍ"]) {
+    assert.throws(() => parseDuration(text, Infinity), /minutes or months/u, text);
+  }
+  assert.deepEqual(
+    ["6m", "6Min", "6MS"].map((text) => parseDuration(text)),
+    [360_000, 360_000, 6],
+  );
+});
+
 test("parseDuration: accepts any whole number of milliseconds up to one day", () => {
   fc.assert(
     fc.property(fc.integer({ min: 0, max: 86_400_000 }), (durationMs) => {

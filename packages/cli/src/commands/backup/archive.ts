@@ -16,9 +16,8 @@ import { metricsText, serveMetrics } from "../../archive/writer/metrics-server.t
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { expandTilde } from "../../input/input-file.ts";
-import { parseAge, rejectMonthUnit } from "../../input/parse-time.ts";
 import { observeProcess, pidNamespaceId, stateOfProcess } from "../../process/process-identity.ts";
-import { formatDuration } from "../../shell/durations.ts";
+import { formatDuration, parseDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { sendRequest } from "../../target/request.ts";
 
@@ -128,9 +127,8 @@ function processIdentityAndExitCheck(): Pick<ArchiverPorts, "process" | "hasExit
 }
 
 function retentionArgument(text: string): number {
-  rejectMonthUnit(text);
-  const retentionMs = parseAge(text.toLowerCase());
-  if (retentionMs !== null && retentionMs >= RETENTION_MIN_MS) return retentionMs;
+  const retentionMs = parseDuration(text, Number.MAX_SAFE_INTEGER);
+  if (retentionMs !== null && retentionMs >= RETENTION_MIN_MS) return Math.round(retentionMs);
   throw new CommandError("usage", `"${text}" is not a duration of 10s or more`, {
     try: ["12h", "30d"],
   });
