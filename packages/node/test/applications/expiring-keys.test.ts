@@ -88,7 +88,7 @@ test("ttlMs: a put gets a new lease if the shared lease was revoked or the machi
   const ttl = { ttlMs: 36_000_000 };
   for (const key of ["a", "b", "c"]) await scene.until(client.put(key, "", ttl));
   for (const lease of await scene.until(other.leases())) {
-    await scene.until(other.revokeLease(lease));
+    await scene.until(other.revokeLease(lease, { force: true }));
   }
   for (const key of ["a", "b", "c"]) await scene.until(client.put(key, "", ttl));
   const resume = program.pause(true);
@@ -130,4 +130,23 @@ test("ttlMs: an invalid TTL, or a TTL combined with a lease, is rejected before 
     message: /ttlMs/u,
   });
   assert.deepEqual(await scene.until(other.leases()), []);
+});
+
+test("ttlMs: neither the first lease of a window nor its shared one can be revoked or renewed", async (scene) => {
+  const { client, other, keys } = await setUp(scene);
+  const play = async (): Promise<void> => {
+    for (const key of ["a", "b", "c"]) await client.put(key, "", { ttlMs: 3_600_000 });
+    const refusal = { code: "invalid", outcome: "notApplied", message: /delete the key/u };
+    const leases = await other.leases();
+    assert.equal(leases.length, 2);
+    for (const leaseId of leases) {
+      await assert.rejects(other.revokeLease(leaseId), refusal);
+      await assert.rejects(other.namespace("n/").keepLeaseAlive({ id: leaseId }), refusal);
+      await assert.rejects(other.grantLease(5000, { leaseId }), refusal);
+      assert.notEqual((await other.timeToLive(leaseId)).ttlMs, null);
+    }
+    await other.revokeLease((await other.list("a")).kvs[0]?.lease ?? "", { force: true });
+  };
+  await scene.until(play());
+  assert.deepEqual(await keys(), ["b", "c"]);
 });

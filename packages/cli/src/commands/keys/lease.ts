@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { type LeaseId, RequestError } from "@quorate/client/lib";
+import { isTtlLeaseId } from "@quorate/wire";
 import type { Command } from "commander";
 
 import type { CommandLine } from "../../input/command-line.ts";
@@ -53,6 +54,7 @@ async function keepAlive(
   { once }: { readonly once: boolean },
 ): Promise<void> {
   const { printer } = context;
+  refuseTtlLease(id, ["quorate put KEY --ignore-value --ttl DURATION   (gives one key a new TTL)"]);
   await sendRequest(context, { isWrite: true }, async (client) => {
     let ttlMs = await client.keepLeaseAlive(id);
     if (once && ttlMs === null) throw leaseNotFoundError(id);
@@ -100,14 +102,34 @@ function leaseNotFoundError(id: LeaseId): CommandError {
   );
 }
 
-async function revoke(context: CommandContext, id: LeaseId): Promise<void> {
+/** The library refuses these leases too, but cannot name the commands to use instead. */
+function refuseTtlLease(id: LeaseId, remedies: readonly string[]): void {
+  if (!isTtlLeaseId(id)) return;
+  throw new CommandError("failed", `lease ${id} is shared by keys that were put with ttlMs`, {
+    why: ["whatever happens to it happens to all of them"],
+    try: remedies,
+  });
+}
+
+async function revoke(
+  context: CommandContext,
+  id: LeaseId,
+  { force }: { readonly force: boolean },
+): Promise<void> {
   const { printer } = context;
+  if (!force) {
+    refuseTtlLease(id, [
+      "quorate del KEY   (deletes one key)",
+      `quorate lease ttl ${id} --keys   (lists them)`,
+      `quorate lease revoke ${id} --force   (deletes them all)`,
+    ]);
+  }
   await sendRequest(context, { isWrite: true }, async (client) => {
     // Check that the lease exists first. The client library revokes a missing lease without error,
     // which would hide a mistyped ID.
     const { ttlMs } = await client.timeToLive(id);
     if (ttlMs === null) throw leaseNotFoundError(id);
-    await client.revokeLease(id);
+    await client.revokeLease(id, { force });
   });
   printer.line(`lease ${id} revoked`);
   printer.printJsonDocument("LeaseRevokeResult", { id });
@@ -164,9 +186,11 @@ export function addLeaseCommand({ program, runAction }: CommandLine): void {
     .action((id: LeaseId, flags: { readonly once: boolean }) =>
       runAction((context) => keepAlive(context, id, flags)),
     );
-  addSubcommandWithLeaseId("revoke", "end a lease and delete its keys").action((id: LeaseId) =>
-    runAction((context) => revoke(context, id)),
-  );
+  addSubcommandWithLeaseId("revoke", "end a lease and delete its keys")
+    .option("--force", "even a lease that keys share, because a program put them with ttlMs", false)
+    .action((id: LeaseId, flags: { readonly force: boolean }) =>
+      runAction((context) => revoke(context, id, flags)),
+    );
   addSubcommandWithLeaseId("ttl", "show a lease's remaining time")
     .alias("timetolive")
     .option("--keys", "also list its keys", false)

@@ -1,5 +1,5 @@
 import type { LeaseId, LeaseReply } from "@quorate/wire";
-import { LIMITS } from "@quorate/wire";
+import { asOwnLeaseId, isTtlLeaseId, LIMITS, ttlLeaseMessage } from "@quorate/wire";
 import type * as etcd from "@quorate/wire/etcd";
 import { Code, EtcdError } from "@quorate/wire/etcd";
 import { leaseIdOf } from "../../../kv/primitives/lease-id.ts";
@@ -48,6 +48,7 @@ export function leaseHandlers(
         await requireValidUser(backend.senderOf(call));
         throw etcdError(Code.notFound, "requested lease not found");
       }
+      refuseTtlLease(id);
       const request = { type: "LeaseRevoke", requestId: 1, session: null, leaseId: id } as const;
       return { header: backend.header((await backend.send(request, call)).revision) };
     },
@@ -77,6 +78,10 @@ export function grant(
   if (ttl * 1000 > LIMITS.leaseTtlMaxMs.value) {
     throw etcdError(Code.outOfRange, "too large lease TTL");
   }
+  // Its holder could neither renew nor revoke it.
+  if (id !== null && isTtlLeaseId(id)) {
+    throw etcdError(Code.invalidArgument, `lease ID ${id} is reserved: choose another, or pass 0`);
+  }
   const leaseId = id ?? randomLeaseId(backend);
   const ttlMs = Math.max(0, ttl) * 1000;
   return backend.send({ type: "LeaseGrant", requestId: 1, session: null, leaseId, ttlMs }, call);
@@ -88,7 +93,12 @@ export function grant(
  */
 function randomLeaseId({ parts: { random } }: Backend): LeaseId {
   const idHalves = { leaseHigh: random.below(2 ** 31), leaseLow: random.below(2 ** 32) };
-  return leaseIdOf(idHalves) ?? "1";
+  return asOwnLeaseId(leaseIdOf(idHalves) ?? "1");
+}
+
+/** @throws EtcdError for a lease that unrelated keys may share. */
+function refuseTtlLease(id: LeaseId): void {
+  if (isTtlLeaseId(id)) throw etcdError(Code.invalidArgument, ttlLeaseMessage(id));
 }
 
 function toSeconds(durationMs: number): number {
@@ -182,6 +192,7 @@ class KeepAliveStream implements RequestStream<etcd.LeaseRef> {
         await requireValidUser(this.#sender);
         return {};
       }
+      refuseTtlLease(id);
       const request = { type: "LeaseKeepAlive", requestId: 1, leaseId: id } as const;
       return { id, ttl: toSeconds((await this.#sender.send(request, this.#call)).ttlMs) };
     } catch (error) {
