@@ -27,7 +27,7 @@ export function leaseTtlArgument(text: string): number {
  * run.
  */
 export function holderTtlOption(): Option {
-  return new Option("--ttl <seconds>", "lease TTL: how long it stays held if this process dies")
+  return new Option("--ttl <seconds>", "lease TTL: give up after this long without a renewal")
     .default(null, "10")
     .argParser(leaseTtlArgument);
 }

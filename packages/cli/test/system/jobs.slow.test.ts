@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -261,74 +261,134 @@ test("lock and watch run a user's program", async (context) => {
     assert.deepEqual(await exited, [7, null]);
   });
 
+  /** Starts `lock`, and waits until its job has written a pid. */
+  async function startLock(flags: string[], script: string) {
+    writeFileSync(file, "");
+    const child = quorate.spawn(["lock", "l", ...flags, "--", "sh", "-c", script]);
+    const exited = once(child, "exit");
+    let stderr = "";
+    child.stderr?.on("data", (text) => (stderr += String(text)));
+    await until("the job to start", () => told() !== "", 10);
+    const named = (): Promise<void> =>
+      until(
+        "the message",
+        () => new RegExp(` ${Number(told())} \\(.*setsid`, "u").test(stderr),
+        10,
+      );
+    return { child, exited, named, pid: Number(told()) };
+  }
+  const background = `sleep 60 >/dev/null 2>&1 & echo $! > ${file}`;
+
   await context.test(
-    "lock --grace: after SIGUSR2, only a program that succeeds leaves a background process",
+    "lock --grace: after SIGUSR2, a background process is spared only if the program succeeds",
     async () => {
-      for (const [signal, code, survives] of [
+      for (const [signal, code, isSpared] of [
         ["SIGUSR2", 0, true],
         ["SIGUSR2", 1, false],
         ["SIGHUP", 0, false],
       ] as const) {
-        writeFileSync(file, "");
         const server = `trap "" USR2 HUP; sleep 60 >/dev/null 2>&1 &`;
         const script = `${server} trap "exit ${code}" USR2 HUP; echo $! > ${file}; ${LOOP}`;
-        const child = quorate.spawn(["lock", "l", "--grace", "100ms", "--", "sh", "-c", script]);
-        const exited = once(child, "exit");
-        await until("the server to start", () => told() !== "", 10);
+        const { child, exited, named, pid } = await startLock(["--grace", "100ms"], script);
         child.kill(signal);
-        assert.deepEqual(await exited, [code, null]);
-        const isRunning = observeProcess(Number(told())) !== null;
-        if (isRunning) process.kill(Number(told()), "SIGKILL");
-        assert.equal(isRunning, survives);
+        if (isSpared) {
+          await named();
+          process.kill(pid, "SIGKILL");
+        }
+        assert.deepEqual([await exited, observeProcess(pid)], [[code, null], null]);
       }
     },
   );
 
-  await context.test(
-    "lock --grace: a killed program leaves no background processes, unlike one that exits",
-    async () => {
-      const script = `sleep 60 >/dev/null 2>&1 & echo $! > ${file}`;
-      const killed = await quorate.runApart([
-        "lock",
-        "l",
-        "--grace",
-        "5s",
-        "--",
-        "sh",
-        "-c",
-        `${script}; kill -9 $$`,
-      ]);
-      assert.equal(killed.code, 137);
-      assert.match(
-        killed.stderr,
-        new RegExp(`^quorate: sending SIGTERM to ${Number(told())} `, "u"),
-      );
-      assert.equal(observeProcess(Number(told())), null);
-      const { stderr } = await quorate.run(["lock", "l", "--", "sh", "-c", `${script}; exit 141`]);
-      assert.notEqual(observeProcess(Number(told())), null);
-      process.kill(Number(told()));
-      assert.match(stderr, /warning: .* without the lock/u);
-    },
-  );
+  await context.test("lock --grace: a killed program leaves no background processes", async () => {
+    const words = ["lock", "l", "--grace", "5s", "--", "sh", "-c", `${background}; kill -9 $$`];
+    const { code, stderr } = await quorate.runApart(words);
+    assert.equal(code, 137);
+    assert.match(stderr, new RegExp(`^quorate: sending SIGTERM to ${Number(told())} `, "u"));
+    assert.equal(observeProcess(Number(told())), null);
+  });
 
-  await context.test(
-    "lock: warns of exactly the words that it takes from the command",
-    async () => {
-      for (const [line, taken] of [
-        ["-q lock l true -v x", "-v"],
-        ["lock l true -qv --ttl=5 -o json", "-q -v --ttl -o"],
-        ["lock l true -h", "-h"],
-        ["lock l true --version", "--version"],
-        ["lock l true -- x -v", "--"],
-        ["lock --ttl 5 l -qo json -v true x", ""],
-        ["lock l -- true -v", ""],
-        ["lock -- -l -- true -v", ""],
-        ["put lock value -q", ""],
-      ] as const) {
-        const { code, stderr } = await quorate.run(line.split(" "));
-        const named = stderr.match(/(?<=^warning: )\S+/gmu) ?? [];
-        assert.deepEqual([code, named.join(" ")], [0, taken], line);
-      }
-    },
-  );
+  await context.test("lock: a background worker keeps the lock, and is named", async () => {
+    const { exited, named, pid } = await startLock([], `${background}; exit 141`);
+    await named();
+    await quorate.fail(8, "lock", "l", "--wait", "0", "--", "true");
+    process.kill(pid);
+    assert.deepEqual(await exited, [141, null]);
+  });
+
+  await context.test("lock: a background worker is stopped like the command", async () => {
+    const lost = await startLock([], background);
+    await lost.named();
+    await quorate.succeed("del", "l/", "--prefix");
+    assert.deepEqual([await lost.exited, observeProcess(lost.pid)], [[1, null], null]);
+    const stubborn = await startLock(["--grace", "100ms"], `trap "" TERM; ${background}`);
+    await stubborn.named();
+    stubborn.child.kill("SIGTERM");
+    await stubborn.exited;
+    assert.equal(observeProcess(stubborn.pid), null);
+  });
+
+  await context.test("lock: a process that leaves the session is not awaited", async () => {
+    const detach = `const { pid } = child_process.spawn("sleep", ["60"], { detached: true, stdio: "ignore" });
+      fs.writeFileSync("${file}", String(pid)); setTimeout(process.exit, 300)`;
+    // Its parent is in the background, so `lock` sees the daemon as a descendant.
+    const script = `"${process.execPath}" -e '${detach}' &`;
+    const { exited, pid } = await startLock([], script);
+    assert.deepEqual(await exited, [0, null]);
+    assert.notEqual(observeProcess(pid), null);
+    process.kill(pid);
+  });
+
+  await context.test("lock: a job does not outlive a lock that gets SIGKILL", async () => {
+    writeFileSync(file, "");
+    // After SIGUSR1 has been forwarded, `lock` has finished starting the job.
+    const traps = ["TERM", "USR1"].map((name) => `trap "echo ${name} >> ${file}" ${name}`);
+    const script = `${traps.join(";")}; echo $$ > ${file}; ${LOOP}`;
+    const words = [PROGRAM, "lock", "killed", "--grace", "2s", "--", "sh", "-c", script];
+    const options = { env: quorate.environment(), detached: true, stdio: "ignore" } as const;
+    const { pid = assert.fail() } = killOnExit(spawn(process.execPath, words, options));
+    await until("the job to start", () => told() !== "", 10);
+    const jobPid = Number(told());
+    process.kill(pid, "SIGUSR1");
+    await until("SIGUSR1", () => told().includes("USR1"), 10);
+    process.kill(-pid, "SIGKILL");
+    await until("SIGTERM", () => told().includes("TERM"), 10);
+    await until("the job to end", () => observeProcess(jobPid) === null, 10);
+  });
+
+  await context.test("lock: the lease lasts for the TTL and the grace period", async () => {
+    const flags = ["--ttl", "60", "--grace", "30s", "--wait", "0"];
+    const { child, exited } = await startLock(flags, `echo $$ > ${file}; exec sleep 60`);
+    const lease = (await quorate.succeed("ls", "l/")).trim().slice("l/".length);
+    assert.match(await quorate.succeed("lease", "ttl", lease), /TTL\(90\.5s\)/u);
+    child.kill("SIGTERM");
+    await exited;
+  });
+
+  await context.test("lock: runs exactly the command that was typed, or nothing", async () => {
+    for (const [line, printed] of [
+      ["-q lock l echo -v x", null],
+      ["lock l echo -qv --ttl=5 -o json", null],
+      ["lock l echo -h", null],
+      ["lock l echo --version", null],
+      ["lock l echo --unknown", null],
+      ["lock l echo a -- x", null],
+      ["lock --ttl 5 l -qo json echo x - -5", "x - -5"],
+      ["lock l -- echo a -v -- -h", "a -v -- -h"],
+      ["lock -- l echo a -v -- -h", "a -v -- -h"],
+      ["lock -- -l -- echo a -v", "a -v"],
+      ["put lock value -v", "OK"],
+    ] as const) {
+      const { code, stdout, stderr } = await quorate.runApart(line.split(" "));
+      assert.deepEqual([code, stdout], printed === null ? [2, ""] : [0, `${printed}\n`], line);
+      if (printed === null) assert.match(stderr, /lock NAME -- COMMAND/u);
+    }
+    const { stderr } = await quorate.fail(2, "-o", "json", "lock", "l", "grep", "-v");
+    assert.partialDeepStrictEqual(JSON.parse(stderr), { code: "usage" });
+    const binary = `"$0" "$1" lock l -- echo "$(printf 't\\374r')"`;
+    const { status } = spawnSync("sh", ["-c", binary, process.execPath, PROGRAM], {
+      env: quorate.environment(),
+    });
+    assert.equal(status, 2);
+  });
 });

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { existsSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 
@@ -94,21 +94,16 @@ test("lock --wait", async (context) => {
     assert.equal((await waiter).code, 42);
   });
 
-  await context.test(
-    "is taken out of the command with a warning, like the other flags",
-    async () => {
-      const echo = async (...words: string[]): Promise<string[]> => {
-        const { stdout, stderr } = await quorate.runApart(["lock", "l", ...words]);
-        return [stdout, stderr];
-      };
-      assert.deepEqual(await echo("--wait", "30", "--", "echo", "--wait"), ["--wait\n", ""]);
-      const [stdout, stderr = ""] = await echo("echo", "a", "--wait", "0");
-      assert.equal(stdout, "a\n");
-      assert.match(stderr, /^warning: --wait goes to quorate/u);
-      const unknown = await quorate.fail(2, "lock", "l", "--wiat", "0", "--", "true");
-      assert.match(unknown.stderr, /^error: unknown option '--wiat'/u);
-    },
-  );
+  await context.test("is refused inside a command without --, like the other flags", async () => {
+    const echo = async (...words: string[]): Promise<unknown[]> => {
+      const { code, stdout } = await quorate.runApart(["lock", "l", ...words]);
+      return [code, stdout];
+    };
+    assert.deepEqual(await echo("--wait", "30", "--", "echo", "--wait"), [0, "--wait\n"]);
+    assert.deepEqual(await echo("echo", "a", "--wait", "0"), [2, ""]);
+    const unknown = await quorate.fail(2, "lock", "l", "--wiat", "0", "--", "true");
+    assert.match(unknown.stderr, /^error: unknown option '--wiat'/u);
+  });
 
   await context.test("reports a lost cluster as unreachable, not as a held lock", async (inner) => {
     await hold();
@@ -122,6 +117,36 @@ test("lock --wait", async (context) => {
     assert.equal((await lock("0", "--timeout", "200ms")).code, 4);
     assert.equal(existsSync(ran), false);
   });
+});
+
+test("put refuses an empty input, unless it is a file", async (context) => {
+  const { quorate } = await oneNode(context);
+  await quorate.succeed("put", "k", "old");
+  for (const words of [[], ["-"], ["--file", "-"], ["--file", "/dev/null"], ["--ttl", "1h"]]) {
+    assert.match((await quorate.fail(2, "put", "k", ...words)).stderr, /put KEY ""/u);
+  }
+  assert.equal(await quorate.succeed("get", "k"), "old\n");
+  assert.equal((await quorate.run(["put", "k"], "\n")).code, 0);
+  const file = join(quorate.stateHome, "empty");
+  writeFileSync(file, "");
+  await quorate.succeed("put", "a", "--file", file);
+  await quorate.succeed("put", "k", "");
+  assert.equal(await quorate.succeed("get", "k"), await quorate.succeed("get", "a"));
+});
+
+test("lease refuses to revoke or renew a lease of ttlMs", async (context) => {
+  const { quorate, client } = await oneNode(context);
+  const leaseOf = async (key: string): Promise<string> =>
+    (await client.list(key)).kvs[0]?.lease ?? assert.fail("no lease");
+  await client.put("shared", "", { ttlMs: HOUR_MS });
+  await quorate.succeed("put", "own", "", "--ttl", "1h");
+  const shared = await leaseOf("shared");
+  assert.match((await quorate.fail(1, "lease", "revoke", shared)).stderr, /del KEY/u);
+  await quorate.fail(1, "lease", "keep-alive", shared, "--once");
+  assert.match(await quorate.succeed("lease", "ttl", shared, "--keys"), /\[shared\]/u);
+  await quorate.succeed("lease", "revoke", await leaseOf("own"));
+  await quorate.succeed("lease", "revoke", shared, "--force");
+  assert.equal(await quorate.succeed("ls"), "");
 });
 
 test("put --ttl", async (context) => {
@@ -142,8 +167,8 @@ test("put --ttl", async (context) => {
     assert.equal(await grantedTtlMs("k"), 600_000);
   });
 
-  await context.test("refuses a TTL of 0, and a second choice of lease", async () => {
-    for (const flags of [["0"], ["1h", "--lease", "1f"], ["1h", "--ignore-lease"]]) {
+  await context.test("refuses a TTL of 0 or 6M, and a second choice of lease", async () => {
+    for (const flags of [["0"], ["6M"], ["1h", "--lease", "1f"], ["1h", "--ignore-lease"]]) {
       await quorate.fail(2, "put", "k", "c", "--ttl", ...flags);
     }
   });

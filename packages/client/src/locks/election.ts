@@ -11,7 +11,7 @@ import { makePrintable } from "../runtime/printable.ts";
 import { historyChangedError, RequestError } from "../runtime/request-error.ts";
 import { compare } from "../store/compare.ts";
 import { Contenders, isCompacted } from "./contenders.ts";
-import { LOCK_OPTIONS, type LockOptions, readLenientTtl } from "./lock.ts";
+import { LOCK_OPTIONS, type LockOptions, readGrace, readLenientTtl } from "./lock.ts";
 import { put } from "../store/operations.ts";
 import type { StoredRecord } from "../values/stored-record.ts";
 import { acquire, type Holder, type ClientDependencies } from "./holder.ts";
@@ -68,6 +68,7 @@ export async function campaign(
     name: keyArgument(name),
     value: valueArgument(value),
     ttlMs: readLenientTtl(passedOptions),
+    graceMs: readGrace(passedOptions),
     limits: passedOptions.limits(Infinity),
   });
   return new HeldLeadership(deps.writes, holder);
