@@ -96,7 +96,10 @@ export function importsTarget(): Target {
   const exported = [
     formatHeaderLine({ revision: 9, prefix: Buffer.of() }),
     formatKeyLine({ ...record, key: Buffer.from("a"), value: Buffer.from("1") }),
-    formatKeyLine({ ...record, key: Buffer.from("b"), value: Buffer.of(0, 255), lease: "a0" }),
+    formatKeyLine(
+      { ...record, key: Buffer.from("b"), value: Buffer.of(0, 255), lease: "a0" },
+      4e12,
+    ),
     formatEndLine(2),
   ].map((line) => line.trimEnd());
   const kv = { key: "YQ==", create_revision: 2, mod_revision: 2, version: 1, value: "MQ==" };

@@ -27,6 +27,9 @@ import { LINE_MAX_CHARACTERS } from "./record-line.ts";
  */
 const DOCUMENT_MAX_BYTES: number = 128 * 1024 * 1024;
 
+/** An export up to this size is kept in memory, so that even one from a pipe can be read twice. */
+const BUFFERED_EXPORT_MAX_BYTES: number = 16 * 1024 * 1024;
+
 /**
  * Finds common mistakes in hand-written JSON. It also matches whole strings, so that their contents
  * are not taken for mistakes. The closing quote is optional, so that an unterminated string is
@@ -62,10 +65,15 @@ export interface SourceOptions {
 
 /**
  * The keys and values to import. JSON Lines input (`lines`) is validated as it is streamed. Any
- * other input (`document`) has already been decoded and validated in full.
+ * other input (`document`) has already been decoded and validated in full. With `isBuffered`, the
+ * lines can be iterated more than once.
  */
 export type ImportSource =
-  | { readonly kind: "lines"; readonly keys: AsyncIterable<KeyWithLineNumber> }
+  | {
+      readonly kind: "lines";
+      readonly keys: AsyncIterable<KeyWithLineNumber>;
+      readonly isBuffered: boolean;
+    }
   | (DecodedKeys & { readonly kind: "document"; readonly format: ImportFormat });
 
 /**
@@ -77,9 +85,30 @@ export async function openSource(input: Input, options: SourceOptions): Promise<
   const { format = "quorate" } = options;
   const { firstLine, wholeInput } = await peekFirstLine(input);
   if (format === "quorate" && firstLine !== null && isExportLine(firstLine)) {
-    return { kind: "lines", keys: readKeys(wholeInput) };
+    // Lines without a header may come from a program that never ends, so they are not awaited.
+    if (/"kind"\s*:\s*"Export"/u.test(firstLine)) return bufferExport(wholeInput);
+    return { kind: "lines", keys: readKeys(wholeInput), isBuffered: false };
   }
   return { kind: "document", ...decodeDocument(await readLines(wholeInput), options) };
+}
+
+async function bufferExport(input: Input): Promise<ImportSource> {
+  const rest = input[Symbol.asyncIterator]();
+  const chunks: (Uint8Array | string)[] = [];
+  async function* replay(): Input {
+    yield* chunks;
+    yield* { [Symbol.asyncIterator]: () => rest };
+  }
+  for (let bytes = 0; bytes <= BUFFERED_EXPORT_MAX_BYTES;) {
+    const next = await rest.next();
+    if (next.done === true) {
+      const keys = { [Symbol.asyncIterator]: () => readKeys(replay()) };
+      return { kind: "lines", keys, isBuffered: true };
+    }
+    chunks.push(next.value);
+    bytes += next.value.length;
+  }
+  return { kind: "lines", keys: readKeys(replay()), isBuffered: false };
 }
 
 /**

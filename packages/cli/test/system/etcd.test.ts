@@ -81,6 +81,8 @@ test("a local cluster serves the etcd API", async (t) => {
     await quorate.fail(10, ...asAnn);
     const plan = await json(...asAnn, "--prefix", "app/", "--dry-run");
     assert.partialDeepStrictEqual(plan, { created: 101, leases: 0 });
+    const unleased = await json(...asAnn, "--prefix", "app/l", "--skip-leased");
+    assert.partialDeepStrictEqual(unleased, { written: 0, leftOut: 1, leases: 0 });
     const first = await json(...asAnn, "--prefix", "app/");
     assert.partialDeepStrictEqual(first, { written: 101, unchanged: 0, leases: 1 });
     const { ttl, keys } = await target.call("LeaseTimeToLive", { id: lease.id, keys: true });

@@ -106,10 +106,13 @@ test("the key-value commands accept etcdctl's arguments and match its output", a
         await run(`export ${file} --prefix t/`),
         /^exported 2 keys at revision \d+ to /u,
       );
-      assert.match(readFileSync(file, "utf8"), /"key":"t\/leased","value":"1","lease":"\w+"\}$/mu);
+      assert.match(
+        readFileSync(file, "utf8"),
+        /"key":"t\/leased","value":"1","lease":"\w+","expi/mu,
+      );
       await run("put t/plain 3");
-      assert.equal(await run(`import ${file} --if-absent`), "imported 0 keys; 1 already existed\n");
-      assert.equal(await run(`import ${file} --prefix t/l`), "imported 0 keys\n");
+      assert.equal(await run(`import ${file} --if-absent`), "imported 0 keys; 2 already existed\n");
+      assert.equal(await run(`import ${file} --prefix t/l --skip-leased`), "imported 0 keys\n");
       assert.equal(await run(`import ${file} --from-line 4`), "imported 0 keys\n");
       assert.equal(await run("get t/plain"), "3\n");
       assert.equal(await run(`import ${file} --leased`), "imported 2 keys\n");

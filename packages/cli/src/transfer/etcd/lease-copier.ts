@@ -1,6 +1,7 @@
 import type { LeaseId } from "@quorate/wire";
-import { type QuorateClient, RequestError } from "@quorate/client/lib";
+import type { QuorateClient } from "@quorate/client/lib";
 
+import { restoreLease } from "../restore-lease.ts";
 import type { EtcdSource } from "./etcd-source.ts";
 
 const IN_FLIGHT_MAX = 32;
@@ -39,11 +40,6 @@ export class LeaseCopier {
     // Add a second, because etcd rounds the TTL down, and a lease must not expire earlier than its
     // holder expects.
     const ttlMs = Math.max(1, Math.min(ttl + 1, grantedTtl)) * 1_000;
-    try {
-      await this.#client.grantLease(ttlMs, { leaseId: id, keepAlive: false });
-      this.grantedCount += 1;
-    } catch (error) {
-      if (!(error instanceof RequestError) || error.code !== "leaseExists") throw error;
-    }
+    if (await restoreLease(this.#client, id, ttlMs)) this.grantedCount += 1;
   }
 }

@@ -1,0 +1,128 @@
+import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+
+import { QuorateClient } from "@quorate/client/lib";
+
+import { formatEndLine, formatHeaderLine } from "../../src/transfer/record-line.ts";
+import { LocalQuorate } from "./local-quorate.ts";
+
+const HOUR_MS = 3_600_000;
+
+function exportOf(records: readonly object[]): string {
+  const lines = records.map((record) => `${JSON.stringify({ value: "1", ...record })}\n`);
+  const header = formatHeaderLine({ revision: 1, prefix: Buffer.of() });
+  return header + lines.join("") + formatEndLine(lines.length);
+}
+
+test("export and import of keys with a lease", async (context) => {
+  const quorate = await LocalQuorate.prepare(context, 1);
+  await quorate.up("-n", "1");
+  const endpoints = [`127.0.0.1:${quorate.basePort}`];
+  const client = new QuorateClient({ endpoints, timeoutMs: 60_000 });
+  context.after(() => client.close());
+  const file = join(quorate.stateHome, "keys.ndjson");
+  const leaseOf = async (key: string) => (await client.list(key)).kvs[0]?.lease;
+  const state = async () => [(await client.list("x")).revision, await client.leases()];
+  const hoursLeft = async (key: string): Promise<number> =>
+    Math.round(((await client.expiresInMs(key)) ?? NaN) / HOUR_MS);
+
+  await context.test("restores each lease's id and end, and a rerun changes nothing", async () => {
+    const lease = await client.grantLease(5 * HOUR_MS);
+    await Promise.all(Array.from({ length: 300 }, (_, at) => client.put(`a/${at}`, "", { lease })));
+    await client.put("a/ttl", "", { ttlMs: 2 * HOUR_MS });
+    await quorate.succeed("export", file, "--prefix", "a/");
+    await lease.revoke();
+    const before = await state();
+    assert.match(await quorate.succeed("import", file, "--dry-run"), /create 300 keys/u);
+    assert.deepEqual(await state(), before);
+    assert.equal(await quorate.succeed("import", file), "imported 300 keys; 1 already existed\n");
+    assert.deepEqual([await leaseOf("a/299"), await hoursLeft("a/299")], [lease.id, 5]);
+    const after = await state();
+    await quorate.succeed("import", file);
+    assert.deepEqual(await state(), after);
+  });
+
+  await context.test("--into gives the copies leases of their own", async () => {
+    await quorate.succeed("import", file, "--into", "copy/");
+    assert.match(await quorate.succeed("import", file, "--into", "copy/"), /^imported 0 /u);
+    await client.revokeLease((await leaseOf("a/0")) ?? "");
+    assert.deepEqual([await hoursLeft("copy/a/0"), await hoursLeft("copy/a/ttl")], [5, 2]);
+    await quorate.fail(1, "lease", "revoke", (await leaseOf("copy/a/ttl")) ?? "");
+  });
+
+  await context.test("skips what has expired, and grants no lease for a skipped key", async () => {
+    const lease = await client.grantLease(HOUR_MS);
+    const { revision } = await client.put("b/ended", "", { lease });
+    await lease.revoke();
+    const ended = await quorate.succeed("export", "--prefix", "b/", "--rev", String(revision));
+    const expiresAt = "2099-01-01T00:00:00Z";
+    const input = ended + exportOf([{ key: "a/ttl", lease: "b1", expiresAt }]);
+    const before = await state();
+    const { stdout } = await quorate.run(["import", "-", "--if-absent", "-o", "json"], input);
+    assert.partialDeepStrictEqual(JSON.parse(stdout), { written: 0, unchanged: 1, leftOut: 1 });
+    assert.deepEqual(await state(), before);
+  });
+
+  await context.test("a lease without a time needs a flag, and nothing is written", async () => {
+    const plain = Array.from({ length: 300 }, (_, at) => ({ key: `c/${at}` }));
+    const old = exportOf([...plain, { key: "d", lease: "1f" }]);
+    const etcd = '{"header":{"revision":2},"kvs":[{"key":"ZA==","value":"MQ==","lease":31}]}';
+    const consul = '[{"key":"d","flags":0,"value":"MQ==","session":"s"}]';
+    const before = await state();
+    for (const input of [etcd, consul, old]) {
+      writeFileSync(file, input);
+      for (const words of [["-"], [file], [file, "--dry-run"]]) {
+        const { code, stderr } = await quorate.run(["import", ...words], input);
+        assert.equal(code, 2);
+        assert.match(stderr, /"d" had a lease.*--leased.*--skip-leased/su);
+      }
+    }
+    await quorate.fail(2, "import", file, "--leased", "--skip-leased");
+    assert.deepEqual(await state(), before);
+    await quorate.succeed("import", file, "--prefix", "c/1");
+    await quorate.succeed("import", file, "--from-line", "303");
+    await quorate.succeed("import", file, "--skip-leased");
+    assert.deepEqual([await leaseOf("c/299"), await leaseOf("d")], [null, undefined]);
+    await quorate.succeed("import", file, "--leased");
+    assert.equal(await leaseOf("d"), null);
+  });
+
+  await context.test("refuses an end that is not a time in UTC, or has no lease", async () => {
+    for (const fields of [
+      { lease: "1f", expiresAt: "2099-01-01T00:00:00" },
+      { lease: "1f", expiresAt: "2099-02-30T00:00:00Z" },
+      { lease: "1f", expiresAt: 4_000_000_000 },
+      { lease: "xyz", expiresAt: "2099-01-01T00:00:00Z" },
+      { expiresAt: "2099-01-01T00:00:00Z" },
+    ]) {
+      const { code, stderr } = await quorate.run(
+        ["import", "-"],
+        exportOf([{ key: "e", ...fields }]),
+      );
+      assert.deepEqual([code, stderr.includes("expiresAt")], [2, true]);
+    }
+  });
+});
+
+test("a user with rights to some prefixes can resume an export and repeat an import", async (context) => {
+  const quorate = await LocalQuorate.prepare(context, 1);
+  await quorate.up("-n", "1", "--secure");
+  const [credentials, file] = [join(quorate.stateHome, "creds"), join(quorate.stateHome, "keys")];
+  const rights = ["--readwrite", "a/", "--readwrite", "z/"];
+  await quorate.succeed("user", "add", "shop", ...rights, "--out", credentials);
+  const asShop = (...words: string[]) => quorate.succeed("--credentials", credentials, ...words);
+  await quorate.succeed("put", "a/1", "1", "--ttl", "1h");
+  await quorate.succeed("put", "a/2", "2", "--ttl", "1h");
+
+  await asShop("export", file, "--prefix", "a/");
+  writeFileSync(file, `${readFileSync(file, "utf8").split("\n", 2).join("\n")}\n`);
+  await asShop("export", file, "--resume");
+  assert.equal(await asShop("import", file, "--into", "z/"), "imported 2 keys\n");
+  assert.equal(await asShop("import", file), "imported 0 keys; 2 already existed\n");
+
+  writeFileSync(file, exportOf([{ key: "a/3" }, { key: "z/3" }]));
+  await asShop("import", file);
+  assert.equal(await asShop("import", file), "imported 0 keys; 2 already existed\n");
+});
