@@ -1,7 +1,7 @@
 import type { AccessChange } from "@quorate/wire";
 import type { DriverObserver } from "../driver/driver-outcomes.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
-import { hasFeature } from "../kv/primitives/features.ts";
+import { BASE_LEVEL } from "../kv/primitives/features.ts";
 import type { RaftView } from "../raft/index.ts";
 import type { ServiceDependencies } from "../service/member-parts.ts";
 
@@ -22,7 +22,7 @@ export class SecureSetting implements DriverObserver<KvResult> {
   onStep(_before: RaftView, { role }: RaftView): void {
     const { store, proposer, disk } = this.#node;
     if (store.access.isAuthEnabled || role !== "leader" || this.#isProposing) return;
-    if (!hasFeature(store, "access") || disk.logState() !== "ok") return;
+    if (store.level < BASE_LEVEL || disk.logState() !== "ok") return;
     this.#isProposing = true;
     const done = (): void => {
       this.#isProposing = false;

@@ -50,9 +50,10 @@ export class ForkCheck {
     const { identity, store, driver } = this.#node;
     const forkRevision = findForkRevision(store, peer);
     // `origin` is an id that a cluster gets when it is created, and that changes at each restore.
-    // If the peer's origin differs, leave the refusal to the `Admission` class, which gives a more
-    // accurate reason.
-    if (forkRevision === null || peer.origin !== driver.view().origin?.id) return null;
+    // Unless both have the same origin, leave the refusal to the `Admission` class: the peer may
+    // belong to another cluster, and must not make this node exclude itself.
+    if (forkRevision === null || peer.origin === undefined) return null;
+    if (peer.origin !== driver.view().origin?.id) return null;
     const forkDescription = `${peer.from} continues differently after revision ${forkRevision}`;
     this.#stopIfOnLosingSide(
       peer,

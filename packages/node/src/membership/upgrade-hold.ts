@@ -37,6 +37,7 @@ export class UpgradeHold {
     return Math.max(this.#node.config.holdUpgrades ? NEWEST_LEVEL : 0, this.#recordedLevel);
   }
 
+  /** A level below {@link BASE_LEVEL} is never held, because this release cannot write at it. */
   get isHeld(): boolean {
     const { level } = this.#node.store;
     return level >= BASE_LEVEL && Math.min(this.blockedLevel, NEWEST_LEVEL) > level;

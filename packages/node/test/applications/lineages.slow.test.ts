@@ -33,7 +33,7 @@ test("a client does not fail over to another cluster with the same name, even be
   const other = await scene.cluster({ name: "other", hosts: ["other"], clusterId: "main" });
   cluster.stop();
   await assert.rejects(scene.until(client.put("k", "2")));
-  await assert.rejects(scene.until(client.get("k")), /this cluster's members/u);
+  await assert.rejects(scene.until(client.get("k")), /lacks what this client has seen/u);
   await scene.start(cluster);
   await scene.until(client.put("k", "3"));
   assert.equal(other.lineage.revision, 0);

@@ -1,16 +1,12 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
-import { op, RequestError } from "@quorate/client/lib";
+import { RequestError } from "@quorate/client/lib";
 import { clientHello } from "@quorate/wire";
 import { Dialer } from "@quorate/wire/net";
 import { SeededRandom } from "@quorate/wire/random";
 import { applyRecovery, planRecovery } from "@quorate/wire/recovery";
-import {
-  formatNumberOfLevel,
-  NEWEST_LEVEL,
-  type StoreLevel,
-} from "../../src/kv/primitives/features.ts";
+import { BASE_LEVEL, formatNumberOfLevel, NEWEST_LEVEL } from "../../src/kv/primitives/features.ts";
 import { resultOrError } from "../../../sim/src/clients/sim-program.ts";
 import { simBackup } from "../../../sim/src/founding/sim-backup.ts";
 import type { SimNode } from "../../../sim/src/machine/sim-node.ts";
@@ -19,9 +15,7 @@ import { SimProcess } from "../../../sim/src/machine/sim-process.ts";
 import { SimStack } from "../../../sim/src/network/sim-stack.ts";
 import { founded, type ThreeHosts, threeHosts, wipe } from "./sites.ts";
 
-/** That of the last release. */
-const PREVIOUS_LEVEL: StoreLevel = 6;
-const [PREVIOUS, NEWEST] = [formatNumberOfLevel(PREVIOUS_LEVEL), formatNumberOfLevel(NEWEST_LEVEL)];
+const [PREVIOUS, NEWEST] = [formatNumberOfLevel(BASE_LEVEL), formatNumberOfLevel(NEWEST_LEVEL)];
 const SEEDS = 4;
 
 function setHold(host: SimNode, holdUpgrades: boolean): void {
@@ -32,7 +26,7 @@ function setHold(host: SimNode, holdUpgrades: boolean): void {
 async function heldCluster(t: TestContext, seed = 1): Promise<ThreeHosts> {
   const three = threeHosts(t, seed);
   setHold(three.n1, true);
-  three.site.chooseBackup = () => simBackup({ a: "1" }, {}, PREVIOUS_LEVEL);
+  three.site.chooseBackup = () => simBackup({ a: "1" }, {}, BASE_LEVEL);
   await founded(t, three);
   await three.site.untilVoters();
   await three.site.testbed.runFor(1000);
@@ -91,7 +85,7 @@ for (let seed = 1; seed <= SEEDS; seed++) {
 
 test("without hold-upgrades, a cluster restored from an older-format backup upgrades to the newest data format", async (t) => {
   const three = threeHosts(t);
-  three.site.chooseBackup = () => simBackup({ a: "1" }, {}, PREVIOUS_LEVEL);
+  three.site.chooseBackup = () => simBackup({ a: "1" }, {}, BASE_LEVEL);
   await founded(t, three);
   await untilAll(three.site, NEWEST, false);
 });
@@ -118,32 +112,12 @@ test("finishing a deferred format upgrade requires every member to be up, suppor
   assert.deepEqual(again, { previousFormat: NEWEST, format: NEWEST });
 });
 
-test("while a format upgrade is deferred, a request that needs the new format fails with an error that suggests 'finish-upgrade'", async (t) => {
-  const { site } = await heldCluster(t);
-  for (let from = 0; from <= 20_000; from += 125) {
-    const success = Array.from({ length: 125 }, (_, at) => op.put(`many/${from + at}`, ""));
-    await site.requestWithRetries((client) => client.txn({ success }));
-  }
-  const success = [op.deleteRange({ prefix: "many/" })];
-  assert.match(
-    await refusalOf(site, (client) => client.txn({ success })),
-    /quorate finish-upgrade/u,
-  );
-  const long = { success: Array.from({ length: 200 }, (_, at) => op.put(`long/${at}`, "")) };
-  assert.match(
-    await refusalOf(site, (client) => client.txn(long)),
-    /raise the setting max-txn-ops.*finish-upgrade/u,
-  );
-  const later = new Date(2 ** 42);
-  assert.match(await refusalOf(site, (client) => client.revisionAt(later)), /finish the upgrade/u);
-  await site.requestWithRetries((client) => client.finishUpgrade());
-  await site.requestWithRetries((client) => client.txn({ success }));
-  const isTimed = await site.requestWithRetries(async (client) => {
-    const found: boolean[] = [];
-    for await (const { time } of client.history("many/0")) found.push(time !== null);
-    return found;
-  });
-  assert.deepEqual(isTimed, [true, false]);
+test("a format that this release only reads is raised to the oldest one that it writes, and held there", async (t) => {
+  const three = threeHosts(t);
+  setHold(three.n1, true);
+  three.site.chooseBackup = () => simBackup({ a: "1" }, {}, 6);
+  await founded(t, three);
+  await untilAll(three.site, PREVIOUS, true);
 });
 
 test("a data format upgrade can be retried if the leader crashes before replicating it and then rejoins", async (t) => {

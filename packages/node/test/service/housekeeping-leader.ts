@@ -2,7 +2,7 @@ import type { LogEntry } from "@quorate/wire";
 import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
-import type { StoreLevel } from "../../src/kv/primitives/features.ts";
+import { BASE_LEVEL, type StoreLevel } from "../../src/kv/primitives/features.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import type { StoreLimits } from "../../src/kv/state/store-limits.ts";
 import { Housekeeper } from "../../src/maintenance/housekeeper.ts";
@@ -27,21 +27,22 @@ export class Leader {
   readonly store: KvStateMachine;
   readonly results: KvResult[] = [];
   hasRoom = true;
-  supportedLevel: StoreLevel = 2;
+  supportedLevel: StoreLevel;
   anyServesEtcd: boolean | null = false;
-  readonly hold = { blockedLevel: 0, isHeld: false };
   onApplied: (entry: LogEntry) => void = () => undefined;
   readonly #clusterClock: ClusterClock;
   readonly proposer: Proposer;
   housekeeper: Housekeeper;
   readonly #options: ConstructorParameters<typeof Housekeeper>[0];
-  #index = 0;
+  #index = 1;
 
   constructor(
     view: RaftView = viewOf({ role: "leader", origin: { id: "o", founders: [] } }),
     limits: StoreLimits = LIMITS,
     store: KvStateMachine = new KvStateMachine(),
+    supportedLevel: StoreLevel = BASE_LEVEL,
   ) {
+    this.supportedLevel = supportedLevel;
     this.store = store;
     this.#clusterClock = new ClusterClock(
       () => this.clock.nowMs(),
@@ -71,10 +72,11 @@ export class Leader {
         commonSupportedLevel: () => this.supportedLevel,
         anyServesEtcd: () => this.anyServesEtcd,
       },
-      upgradeHold: this.hold,
     };
     this.housekeeper = new Housekeeper(this.#options);
-    this.housekeeper.onStep(view, view);
+    this.housekeeper.onApplied({ index: 1, term: 1, kind: "noop", data: bytes("") }, null);
+    // The first step upgrades the store, and the second begins the epoch.
+    for (let step = 0; step < 2; step++) this.housekeeper.onStep(view, view);
   }
 
   step(role: RaftView["role"], lastApplied = 0, currentTerm = 1): void {
