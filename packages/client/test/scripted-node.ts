@@ -218,7 +218,7 @@ function statusOf(nodeId: string, changes: Partial<NodeStatus> = {}): NodeStatus
     nodeId,
     incarnation: `i-${nodeId}`,
     bootId: `boot-of-${nodeId}`,
-    softwareVersion: "0.0.0",
+    softwareVersion: "test",
     pid: 1,
     uptimeMs: 1,
     address: "127.0.0.1:1",

@@ -104,7 +104,7 @@ test("process identity: a recycled pid is never signalled", async (context) => {
     startTime: "an earlier process",
     bootId: "b",
     address: "127.0.0.1:1",
-    softwareVersion: "0.1.0",
+    softwareVersion: "0.8.0",
     startedAt: new Date().toISOString(),
     lastExit: null,
   });
@@ -124,7 +124,7 @@ test("process identity: a recycled pid is never signalled", async (context) => {
   assert.equal(readRunFile(nodeDirectory)?.lastExit, null);
 });
 
-test("process identity: on macOS, a process is recognized after a time zone change or an upgrade from 0.4", (t) => {
+test("process identity: on macOS, a process is recognized after a time zone change", (t) => {
   const env = { ...process.env, LC_ALL: "C", TZ: "CET-1" };
   const ps = spawnSync("ps", ["-o", "lstart=", "-p", String(process.pid)], {
     env,
@@ -133,8 +133,6 @@ test("process identity: on macOS, a process is recognized after a time zone chan
   if (ps.status !== 0) return t.skip("needs ps");
   t.mock.property(process, "platform", "darwin");
   t.mock.property(process, "env", env);
-  const released = { pid: process.pid, startTime: ps.stdout.trim().replaceAll(/\s+/gu, " ") };
-  assert.equal(stateOfProcess(released), "running");
   const itself = identify(process.pid);
   env.TZ = "EST5";
   assert.equal(stateOfProcess(itself), "running");

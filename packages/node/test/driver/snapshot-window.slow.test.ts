@@ -30,8 +30,8 @@ interface Conditions {
   readonly receiverCount?: number;
   /** The duration of a receiver's write, by its number. */
   readonly writeMs?: (count: number) => number;
-  /** The receivers announce no window, like releases up to 0.6. */
-  readonly isOldRelease?: boolean;
+  /** The receivers announce no window, so the leader uses its smallest. */
+  readonly hasNoWindow?: boolean;
 }
 
 /** Drivers with real transports in simulated time. The receivers need the leader's snapshot. */
@@ -119,6 +119,7 @@ class CatchUp extends SimulatedNetwork {
         clusterId: "test",
         from: id,
         incarnation: id,
+        bootNumber: 1,
         to,
         capabilities,
       });
@@ -153,8 +154,8 @@ class CatchUp extends SimulatedNetwork {
       this.deepestWindow = Math.max(this.deepestWindow, unacknowledged / CHUNK_MAX_BYTES);
       this.sentChunks += 1;
     }
-    const { isOldRelease = false } = this.#conditions;
-    if (message.type !== "InstallSnapshotReply" || !isOldRelease) return message;
+    const { hasNoWindow = false } = this.#conditions;
+    if (message.type !== "InstallSnapshotReply" || !hasNoWindow) return message;
     const { windowBytes: _, ...oldReply } = message;
     return oldReply;
   }
@@ -162,7 +163,7 @@ class CatchUp extends SimulatedNetwork {
 
 /** Runs a transfer, and compares its duration with that of a window of two chunks. */
 async function compare(conditions: Conditions): Promise<{ scene: CatchUp; share: number }> {
-  const old = await CatchUp.start({ ...conditions, isOldRelease: true });
+  const old = await CatchUp.start({ ...conditions, hasNoWindow: true });
   const oldMs = await old.finish();
   assert.equal(old.deepestWindow, 2, "a follower that announces no window may drop a deeper one");
   const scene = await CatchUp.start(conditions);

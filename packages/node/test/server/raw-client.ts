@@ -20,7 +20,7 @@ export function clientHello(changes: Partial<Hello> = {}): Hello {
     incarnation: null,
     bootId: "boot-of-test",
     advertiseAddress: null,
-    softwareVersion: "0",
+    softwareVersion: "test",
     capabilities: [],
     bootNumber: null,
     configurationIndex: null,

@@ -25,7 +25,7 @@ export const TEST_IDENTITY: NodeIdentity = {
   nodeId: "n1",
   incarnation: "n1-data",
   bootId: "b",
-  softwareVersion: "0",
+  softwareVersion: "test",
   pid: 1,
   address: "n1:1",
   dataDirectory: "/n1",

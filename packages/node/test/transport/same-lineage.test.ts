@@ -1,12 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Hello } from "@quorate/wire";
-import {
-  ACCESS_CAPABILITY,
-  configurationOf,
-  HISTORY_CAPABILITY,
-  LARGE_REVISIONS_CAPABILITY,
-} from "@quorate/wire";
+import { configurationOf } from "@quorate/wire";
 import type { OwnLog } from "../../src/transport/same-lineage.ts";
 import { checkLineage, checkNewMember } from "../../src/transport/same-lineage.ts";
 import { clientHello } from "../server/raw-client.ts";
@@ -30,14 +25,12 @@ const ALONE: OwnLog = { ...WITHOUT_ORIGIN, configuration: configurationOf({ vote
 
 /** The hello of a peer that has entries and reports no origin. */
 function peer(from: string, changes: Partial<Hello> = {}): Hello {
-  const capabilities = ["origin"];
   return clientHello({
     role: "peer",
     clusterId: "same",
     from,
     to: "n1",
     incarnation: `${from}-data`,
-    capabilities,
     ...changes,
   });
 }
@@ -80,14 +73,13 @@ test("a peer whose handshake lacks the cluster's unique id is accepted only if i
 });
 
 test("when a single-voter cluster has no unique cluster id, it admits an unknown peer only if the peer has no data", () => {
-  assert.equal(codeOf(WITHOUT_ORIGIN, peer("n2", { capabilities: [] })), null);
+  assert.equal(codeOf(WITHOUT_ORIGIN, peer("n2")), null);
   assert.equal(
     codeOf(WITHOUT_ORIGIN, peer("n7")),
     null,
     "a member that this node has not heard of",
   );
   assert.equal(codeOf(ALONE, peer("n7")), "otherHistory");
-  assert.equal(codeOf(ALONE, peer("n7", { capabilities: [] })), "wrongCluster");
   assert.equal(codeOf(ALONE, peer("n7", { isEmpty: true })), null);
 });
 
@@ -101,10 +93,7 @@ test("cluster identity: a node admits unknown peers if its own member list may b
 test("cluster identity: a new member must be empty or have data from this cluster", () => {
   assert.equal(checkNewMember(WITH_ORIGIN, peer("n7", { isEmpty: true })), null);
   assert.equal(checkNewMember(WITH_ORIGIN, peer("n7", { origin: "ours" })), null);
-  assert.equal(
-    checkNewMember(WITHOUT_ORIGIN, peer("n7", { isEmpty: true, capabilities: [] })),
-    null,
-  );
+  assert.equal(checkNewMember(WITHOUT_ORIGIN, peer("n7", { isEmpty: true })), null);
   for (const own of [WITH_ORIGIN, WITHOUT_ORIGIN, ALONE]) {
     assert.match(checkNewMember(own, peer("n7")) ?? "", /data of its own.*--join/u);
     for (const isEmpty of [false, true]) {
@@ -112,7 +101,7 @@ test("cluster identity: a new member must be empty or have data from this cluste
       assert.match(checkNewMember(own, another) ?? "", /data of its own/u);
     }
   }
-  const old = peer("n7", { isEmpty: true, capabilities: [] });
+  const old = peer("n7", { isEmpty: true, softwareVersion: "0.7.0" });
   assert.match(
     checkNewMember(WITH_ORIGIN, old) ?? "",
     /upgrade it to the version of the members, then add it/u,
@@ -121,31 +110,22 @@ test("cluster identity: a new member must be empty or have data from this cluste
 
 test("admission: a member that does not support the store's format version is refused", () => {
   const codesAt = (level: number): (string | null)[] =>
-    [[], [HISTORY_CAPABILITY], [HISTORY_CAPABILITY, "batches"]].map((more) => {
-      const hello = peer("n2", { origin: "ours", capabilities: ["origin", ...more] });
-      return codeOf({ ...WITH_ORIGIN, level }, hello);
-    });
-  assert.deepEqual(codesAt(2), [null, null, null]);
-  assert.deepEqual(codesAt(3), ["protocolVersion", null, null]);
-  assert.deepEqual(codesAt(4), ["protocolVersion", "protocolVersion", null]);
-  assert.deepEqual(codesAt(5), ["protocolVersion", "protocolVersion", "protocolVersion"]);
-  const capabilities = ["origin", ACCESS_CAPABILITY];
-  assert.equal(
-    codeOf({ ...WITH_ORIGIN, level: 5 }, peer("n2", { origin: "ours", capabilities })),
-    null,
-  );
-  const codeAt = (level: number, ...more: string[]): string | null =>
-    codeOf(
-      { ...WITH_ORIGIN, level },
-      peer("n2", { origin: "ours", capabilities: [...capabilities, ...more] }),
+    [11, 12].map((newestLevel) =>
+      codeOf({ ...WITH_ORIGIN, level }, peer("n2", { origin: "ours", newestLevel })),
     );
-  assert.deepEqual([codeAt(6), codeAt(6, "large-values")], ["protocolVersion", null]);
-  assert.equal(codeAt(7, "large-values"), "protocolVersion");
-  assert.equal(codeAt(7, LARGE_REVISIONS_CAPABILITY), null);
-  assert.equal(codeAt(8, LARGE_REVISIONS_CAPABILITY), "protocolVersion");
-  const newest = { capabilities: [...capabilities, LARGE_REVISIONS_CAPABILITY], newestLevel: 8 };
-  assert.equal(
-    codeOf({ ...WITH_ORIGIN, level: 8 }, peer("n2", { origin: "ours", ...newest })),
-    null,
-  );
+  assert.deepEqual(codesAt(11), [null, null]);
+  assert.deepEqual(codesAt(12), ["protocolVersion", null]);
+});
+
+test("admission: a release before 0.8 is refused, even by a node without data", () => {
+  for (const own of [WITH_ORIGIN, { ...WITHOUT_ORIGIN, isEmpty: true }]) {
+    const codeFor = (softwareVersion: string): string | null =>
+      codeOf(own, peer("n2", { origin: "ours", softwareVersion }));
+    for (const version of ["0.1.0", "0.7.0", "0.7.12"]) {
+      assert.equal(codeFor(version), "protocolVersion", version);
+    }
+    for (const version of ["0.8.0", "0.9.0-rc.1", "0.10.0", "1.0.0"]) {
+      assert.equal(codeFor(version), null, version);
+    }
+  }
 });

@@ -17,7 +17,6 @@ import { isClientReply } from "../protocol/codec/index.ts";
 import type { Hello } from "../protocol/hello.ts";
 import type { NodeStatus } from "../protocol/node-status.ts";
 import type { ReplyTo } from "../protocol/requests/index.ts";
-import { knowsRequest } from "../protocol/requests/definition.ts";
 import { CLIENT_REQUESTS } from "../protocol/requests/index.ts";
 
 /**
@@ -86,11 +85,6 @@ export async function askNode<Q extends NodeRequest>(
   });
   if (connection instanceof ConnectionError) return connection;
   const hello = connection.remoteHello;
-  if (!knowsRequest(hello, CLIENT_REQUESTS[request.type])) {
-    connection.close();
-    const message = `${hello.from} runs an older version: upgrade it`;
-    return new OlderNodeError("protocol", address, { message });
-  }
   const timer = stack.after(timeoutMs, () =>
     outcome.resolve(connectionError("timeout", `no reply within ${timeoutMs} ms`)),
   );
@@ -103,9 +97,6 @@ export async function askNode<Q extends NodeRequest>(
   // The cast is safe, because `onMessage` accepts only this request's reply types and `ErrorReply`.
   return { hello, reply: reply as unknown as ReplyTo<Q["type"]> };
 }
-
-/** The node runs an older version that does not support the request. */
-export class OlderNodeError extends ConnectionError {}
 
 /** A node that has reported its status. */
 export interface SurveyedNode {

@@ -3,6 +3,7 @@ import type { ConnectionOptions } from "node:tls";
 
 import { decodeBody, encodeFrame } from "../protocol/codec/index.ts";
 import { type Hello, PROTOCOL_VERSION } from "../protocol/hello.ts";
+import { refuseOldRelease } from "../protocol/software-version.ts";
 import { type Address, parseAddress } from "./address.ts";
 import { afterTurns } from "./after-turns.ts";
 import { ConnectionError } from "./connection-error.ts";
@@ -247,11 +248,15 @@ function readHello(
   const message = checkHelloReply(reply, hello);
   if (message !== null) return new ConnectionError("protocol", address, { message });
   if (options.isSecure) {
-    return checkServerCertificate(socket.remoteCertificate, options, reply) ?? reply;
+    const error = checkServerCertificate(socket.remoteCertificate, options, reply);
+    if (error !== null) return error;
+  } else if (security !== undefined) {
+    const reason = checkPlaintextFallback(security, reply.capabilities);
+    if (reason !== null) return new ConnectionError("closed", address, { message: reason });
   }
-  const reason =
-    security === undefined ? null : checkPlaintextFallback(security, reply.capabilities);
-  return reason === null ? reply : new ConnectionError("closed", address, { message: reason });
+  // A node checks its peers' releases when it admits them, and reports that as its own refusal.
+  const refusal = hello.role === "client" ? refuseOldRelease(reply) : null;
+  return refusal === null ? reply : refusedHelloError(address, refusal);
 }
 
 /**

@@ -1,5 +1,5 @@
 import type { NodeCaller } from "../founding/ask-node.ts";
-import { askNode, OlderNodeError } from "../founding/ask-node.ts";
+import { askNode } from "../founding/ask-node.ts";
 import { ConnectionError } from "../net/connection-error.ts";
 import type { ErrorReply } from "../protocol/requests/error-reply.ts";
 import type { RecoverRequest } from "../protocol/requests/founding.ts";
@@ -93,9 +93,6 @@ export function describeTransientFailure(
     new RecoveryError("denied", `${address} refuses this command`, [text], failure);
   if (failure instanceof ConnectionError) {
     const { kind, message, refusal } = failure;
-    if (failure instanceof OlderNodeError) {
-      throw new RecoveryError("mismatch", `${address} cannot take part in a recovery`, [message]);
-    }
     const isOtherCluster = refusal?.code === "wrongCluster" || refusal?.code === "otherHistory";
     if (kind === "helloRefused" && !isOtherCluster && refusal?.code !== "tooManyConnections") {
       throw deniedError(message);

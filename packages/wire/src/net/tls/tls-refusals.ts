@@ -6,14 +6,14 @@ import type { CertificateFailure, RemoteCertificate, TlsFailure } from "./tls-se
 
 /**
  * The reply of a node that requires TLS to a Hello (the first handshake message) that arrives in
- * plaintext. Do not change its code or message: released clients depend on both.
+ * plaintext.
  */
 export const TLS_REQUIRED: HelloRefused = {
   type: "HelloRefused",
   code: "protocolVersion",
   message: "this node accepts only TLS connections",
   remedy:
-    "use Quorate 0.2 or later: a client needs credentials (--credentials FILE, or QUORATE_CREDENTIALS), " +
+    "a client needs credentials (--credentials FILE, or QUORATE_CREDENTIALS), " +
     "and a node needs the cluster key (--cluster-key FILE)",
   needsTls: true,
 };

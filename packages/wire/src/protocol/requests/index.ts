@@ -1,4 +1,3 @@
-import { GUARDED_WRITE_LEVEL } from "../codec/guarded-write.ts";
 import type { AnsweredBy, ReplyOf, RequestOf, RequestRules } from "./definition.ts";
 import type { ErrorReply } from "./error-reply.ts";
 import * as REGISTRY from "./registry.ts";
@@ -31,11 +30,14 @@ export const CLIENT_REQUESTS: {
   readonly [T in RequestType]: RequestOf<Registry[T]> extends { type: T } ? Registry[T] : never;
 } = REGISTRY;
 
+/** That of the oldest supported release, which knows every request without a `level`. */
+const BASE_REQUEST_LEVEL = 3;
+
 /**
  * The version of the set of requests that this release supports. A node announces it as
  * `requestLevel` in its Hello message, so that clients know which requests they may send.
  */
 export const REQUEST_LEVEL = Math.max(
-  GUARDED_WRITE_LEVEL,
+  BASE_REQUEST_LEVEL,
   ...Object.values(REGISTRY).map(({ level = 0 }) => level),
 );
