@@ -107,9 +107,8 @@ export function changeMembers(
  * distinguishes this cluster's log from the log of any other cluster. It is stored in a new
  * configuration entry that leaves the members unchanged.
  *
- * Older releases do not support origins. So the caller lists in `origin.founders` each member that
- * is known to support them, with the id of that member's data directory. The call is refused unless
- * the list has exactly the current members
+ * `origin.founders` lists each member with the id of its data directory. The call is refused
+ * unless the list has exactly the current members
  * (docs/internals/decisions/0009-a-lineage-has-an-origin.md).
  */
 export function assignOrigin(state: RaftState, origin: Origin): ChangeResult {

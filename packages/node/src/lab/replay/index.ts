@@ -5,7 +5,7 @@ import { TraceReplay } from "./trace-replay.ts";
 /**
  * Replays the inputs recorded in the file at `path` against the current Raft core. Rejects if the
  * core breaks a Raft rule or throws. With `sameOutputs`, also rejects if any output differs from
- * the recorded one.
+ * the recorded one, unless the trace was recorded under the rules of another release.
  */
 export async function assertReplay(
   path: string,
@@ -16,5 +16,7 @@ export async function assertReplay(
   const { inputs, broken, differs } = replay.result;
   if (inputs === 0) throw new Error(`${path} contains no trace`);
   if (broken !== null) throw new Error(`the core breaks a rule: ${broken}`);
-  if (sameOutputs && differs !== null) throw new Error(`the core's output differs: ${differs}`);
+  if (sameOutputs && !replay.hasOtherRules && differs !== null) {
+    throw new Error(`the core's output differs: ${differs}`);
+  }
 }

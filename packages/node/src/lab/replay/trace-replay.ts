@@ -1,5 +1,7 @@
 import type { NodeId } from "@quorate/wire";
 import { isEffect, type Row, TRACE_VERSION } from "@quorate/wire/trace";
+import { CORE_REVISION } from "../../raft/index.ts";
+import type { SavedCheckpoint } from "../../trace/checkpoint.ts";
 import type { TraceLine } from "../../trace/node-trace.ts";
 import { CoreReplay } from "./core-replay.ts";
 import { ReplayRules } from "./replay-rules.ts";
@@ -22,6 +24,8 @@ const SHOWN_MAX_CHARS = 300;
  */
 export class TraceReplay {
   readonly result: ReplayResult = { inputs: 0, broken: null, differs: null };
+  /** Whether a trace was recorded under other rules, so that its outputs may rightly differ. */
+  hasOtherRules = false;
   readonly #rules = new ReplayRules();
   readonly #cores = new Map<NodeId, CoreReplay>();
 
@@ -32,7 +36,10 @@ export class TraceReplay {
         `the trace has version ${version}, but this Quorate replays version ${TRACE_VERSION}`,
       );
     }
-    if (checkpoint !== undefined) this.#cores.set(nodeId, new CoreReplay(checkpoint));
+    if (checkpoint !== undefined) {
+      this.#cores.set(nodeId, new CoreReplay(checkpoint));
+      this.hasOtherRules ||= followsOtherRules(checkpoint);
+    }
     for (const [at, input] of rows.entries()) {
       const replay = this.#cores.get(nodeId);
       if (replay === undefined) return;
@@ -58,6 +65,12 @@ export class TraceReplay {
     }
     return false;
   }
+}
+
+function followsOtherRules({ image: { plain } }: SavedCheckpoint): boolean {
+  // The setting `lease-reads` changed elections without a revision of its own.
+  const hadLeaseReads = "leaseReads" in plain.config && plain.config.leaseReads === true;
+  return plain.revision !== CORE_REVISION || hadLeaseReads;
 }
 
 function formatRows(rows: unknown): string {
