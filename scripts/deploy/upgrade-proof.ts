@@ -1,16 +1,20 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { QuorateClient } from "@quorate/client/lib";
-import { releasedLibrary, releasedPrograms } from "@quorate/testkit/released-programs";
+import {
+  PREVIOUS_RELEASE,
+  releasedLibrary,
+  releasedPrograms,
+} from "@quorate/testkit/released-programs";
 import { Servers } from "./servers.ts";
 import { report, Terminal } from "./terminal.ts";
 import { WRITE_TIMEOUT_MS, Writer } from "./writer.ts";
 
 const NAMES = ["n1", "n2", "n3"];
 
-/** Follows "Move a running cluster to TLS" in docs/guides/certificates.md, starting from release 179b542. */
+/** Follows "Move a running cluster to TLS" in docs/guides/certificates.md, starting from the previous release. */
 export async function proveUpgrade(folder: string, basePort: number): Promise<void> {
-  const released = releasedPrograms("179b542");
+  const released = releasedPrograms(PREVIOUS_RELEASE);
   if (typeof released === "string") return report("skipped", released);
   const endpoints = NAMES.map((_, at) => `127.0.0.1:${basePort + 10 + at}`);
   const terminal = new Terminal(folder, {

@@ -23,14 +23,16 @@ export abstract class DaemonCluster<Node extends Daemon = Daemon> {
     return eventually(description, poll, undefined, POLL_INTERVAL_MS);
   }
 
+  protected async addFounders(size: number): Promise<void> {
+    while (this.nodes.length < size) await this.#addNextNode();
+    for (const node of this.nodes) node.initialCluster = formatInitialCluster(this.nodes);
+  }
+
   /** Starts a new cluster and waits for its leader. On failure, all its processes are stopped. */
   protected async bootstrap(size: number): Promise<void> {
-    while (this.nodes.length < size) await this.#addNextNode();
+    await this.addFounders(size);
     try {
-      for (const node of this.nodes) {
-        node.initialCluster = formatInitialCluster(this.nodes);
-        node.launch({ flags: ["--bootstrap"] });
-      }
+      for (const node of this.nodes) node.launch({ flags: ["--bootstrap"] });
       await this.waitForLeader();
     } catch (error) {
       await this.stopAll();

@@ -30,6 +30,13 @@ export class Daemons extends DaemonCluster {
 
   /** Starts a new cluster and waits for its leader. */
   static async start(test: TestContext, options: DaemonsOptions = {}): Promise<Daemons> {
+    const cluster = await Daemons.prepare(test, options);
+    await cluster.bootstrap(options.size ?? 1);
+    return cluster;
+  }
+
+  /** Creates the founders of a cluster. The caller launches them, with `--bootstrap`. */
+  static async prepare(test: TestContext, options: DaemonsOptions = {}): Promise<Daemons> {
     let cluster: Daemons | null = null;
     // Test hooks run in order of registration, so the processes stop before their folder is
     // removed.
@@ -38,7 +45,7 @@ export class Daemons extends DaemonCluster {
       await cluster?.stopAll();
     });
     cluster = new Daemons(temporaryFolder(test), options);
-    await cluster.bootstrap(options.size ?? 1);
+    await cluster.addFounders(options.size ?? 1);
     return cluster;
   }
 

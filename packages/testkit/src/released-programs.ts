@@ -18,8 +18,8 @@ import { fileURLToPath } from "node:url";
 import type * as Library from "@quorate/client/lib";
 
 /**
- * The commits that were released, oldest first. The current code must stay compatible with their
- * data formats and protocols.
+ * The commits that were released, oldest first. The current code must open the data of all, and
+ * talk to {@link PREVIOUS_RELEASE}.
  */
 const RELEASE_COMMITS = {
   "787ceaa": "787ceaa4fa5edca1072e22982e935c37380c78f3",
@@ -30,12 +30,19 @@ const RELEASE_COMMITS = {
   e7590cb8: "e7590cb84eaae53f72395c61f0291cf179bd1dbe",
   "1302743b": "1302743b3a6652910e063e23678f27e3ea730e7a",
   "02b74c1be": "02b74c1be39228a5f5a2bbe9c3370db99968aa67",
+  "2fecefa72": "2fecefa72f531138a0cbdc098a8d1cc48d75c959",
 } as const;
 
 export type Release = keyof typeof RELEASE_COMMITS;
 
-/** The two commits that were released as version 0.1. */
-export const RELEASES_0_1: readonly Release[] = ["787ceaa", "179b542"];
+/** Version 0.8, the oldest release that the current code talks to. */
+export const PREVIOUS_RELEASE: Release = "2fecefa72";
+
+/** The last release that the current code refuses. */
+export const UNSUPPORTED_RELEASE: Release = "02b74c1be";
+
+/** Every release, oldest first. */
+export const RELEASES = Object.keys(RELEASE_COMMITS) as readonly Release[];
 
 const REPOSITORY = fileURLToPath(new URL("../../..", import.meta.url));
 const PACKAGES = ["wire", "client", "checker", "node", "cli"] as const;
@@ -62,7 +69,7 @@ export interface ReleasedPrograms {
  * Later calls, also from other processes, find them in `.quorate/released`. They use the
  * dependencies that are installed for the current sources.
  */
-export function releasedPrograms(release: Release = "787ceaa"): ReleasedPrograms | string {
+export function releasedPrograms(release: Release): ReleasedPrograms | string {
   const commit = RELEASE_COMMITS[release];
   const folder = join(REPOSITORY, ".quorate", "released", commit);
   if (!existsSync(folder)) {

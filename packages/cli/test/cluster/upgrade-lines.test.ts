@@ -6,10 +6,10 @@ import { upgradeLines } from "../../src/cluster/reports/upgrade-lines.ts";
 import { Hints } from "../../src/shell/hints.ts";
 import { SyntheticCluster } from "../dash/synthetic.ts";
 
-const OLD = { softwareVersion: "0.2.0" };
-const NEW = { softwareVersion: "0.2.0", format: 7, newestFormat: 8 };
+const OLD = { softwareVersion: "0.8.0", format: 12, newestFormat: 12 };
+const NEW = { softwareVersion: "0.8.0", format: 12, newestFormat: 13 };
 const HELD = { ...NEW, isUpgradeHeld: true };
-const FINISHED = { ...NEW, format: 8 };
+const FINISHED = { ...NEW, format: 13 };
 
 function linesOf(...changes: readonly Partial<NodeStatus>[]): string {
   const { report } = SyntheticCluster.healthy(["n1", "n2", "n3"]).state;
@@ -30,15 +30,15 @@ test("upgrade status: prints nothing when all nodes run the same version", () =>
 test("upgrade status: lists the nodes' differing versions, and says whether the data format upgrade is deferred", () => {
   assert.match(
     linesOf(NEW, OLD, OLD),
-    /\(reads up to format 8\) on n1; .* on n2, n3\.\n.* is not held/u,
+    /\(reads up to format 13\) on n1; .* on n2, n3\.\n.* is not held/u,
   );
-  assert.match(linesOf(HELD, OLD, OLD), /Mixed.*\n.*format 7 is held.*When all run the new/u);
-  const patched = { ...FINISHED, softwareVersion: "0.2.1" };
-  assert.match(linesOf(patched, FINISHED, FINISHED), /^! Mixed versions: 0\.2\.1 [^\n]*$/u);
+  assert.match(linesOf(HELD, OLD, OLD), /Mixed.*\n.*format 12 is held.*When all run the new/u);
+  const patched = { ...FINISHED, softwareVersion: "0.8.1" };
+  assert.match(linesOf(patched, FINISHED, FINISHED), /^! Mixed versions: 0\.8\.1 [^\n]*$/u);
 });
 
 test("upgrade status: reports which nodes can still be downgraded", () => {
-  const begun = { ...HELD, format: 8 };
+  const begun = { ...HELD, format: 13 };
   assert.match(linesOf(HELD, begun, HELD), /^[^\n]*begun, so n2 cannot go back.*finish-upgrade$/u);
   assert.equal(linesOf(FINISHED, begun, HELD), "");
   assert.match(

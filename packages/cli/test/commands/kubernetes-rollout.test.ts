@@ -6,19 +6,17 @@ import { test } from "node:test";
 
 import { rolloutFile } from "../../src/deploy/kubernetes-rollout.ts";
 
-/** Five members, of which only prod-4 is outdated. Its `status --wait healthy` always fails. */
+/** Five members, of which only prod-4 is outdated. */
 const KUBECTL = String.raw`kubectl() {
   case "$*" in
     *--dry-run*) echo 'StatefulSet/prod 5' ;;
     *.spec.replicas*) echo 5 ;;
     *availableReplicas*) echo 5 5 ;;
     *readyReplicas*) echo "$READY_PODS" ;;
-    *updateStrategy.type*) echo "$STRATEGY" ;;
     *'member list'*) printf 'prod-%s voter\n' 0 1 2 3 4 $SUCCESSOR ;;
-    *'--wait healthy'*) return 8 ;;
+    *'--wait healthy'*) return "$HEALTH_CODE" ;;
     *'quorate status'*) echo "$STATUS" ;;
     *'get pods'*) echo "$READY=prod-4" ;;
-    *'get pdb'*) echo pdb/prod ;;
     *resourceVersion*) echo "77 $READY" ;;
     *updateRevision*) echo new ;;
     *revision-hash*) echo new True ;;
@@ -34,7 +32,7 @@ const NEARLY_FULL = "the store is 85 % full; puts will be rejected at 100 %: del
 
 /**
  * Runs the script and returns the changes that it makes. `status` and `node` override the report of
- * a 0.2.0 cluster whose store is nearly full.
+ * a cluster whose store is nearly full.
  */
 function runRollout(status: object, node: object = {}, variables: object = {}): string {
   const member = { id: "prod-4", health: "ok", role: "follower", behind: "0", memberRole: "voter" };
@@ -43,28 +41,19 @@ function runRollout(status: object, node: object = {}, variables: object = {}): 
   const usual = {
     READY: "True",
     READY_PODS: "3",
-    STRATEGY: "OnDelete",
     PHASE: "Running",
     HAS_BUDGET: "",
     SUCCESSOR: "",
+    HEALTH_CODE: "8",
   };
   const env = { ...process.env, ...usual, STATUS: JSON.stringify(report, null, 2), ...variables };
   const script = KUBECTL + rolloutFile("prod", "default").text;
   return spawnSync("sh", ["-c", script, "rollout.sh", "0"], { env, encoding: "utf8" }).stdout;
 }
 
-test("Kubernetes rollout script: proceeds if a 0.2.0 cluster's only problem is a nearly full store, and stops for any other problem", () => {
-  assert.match(runRollout({}), /evicted/u);
-  for (const [status, node] of [
-    [{ reasons: ["prod-1 is paused", NEARLY_FULL] }, {}],
-    [{ reasons: [NEARLY_FULL, "prod-1 is paused"] }, {}],
-    [{ health: "noLeader" }, {}],
-    [{ health: "healthy", reasons: [] }, {}],
-    [{}, { behind: "10" }],
-    [{}, { memberRole: "staging" }],
-  ] as const) {
-    assert.equal(runRollout(status, node), "-n default apply -k .\n");
-  }
+test("Kubernetes rollout script: evicts a ready pod only if the cluster is healthy", () => {
+  assert.match(runRollout({}, {}, { HEALTH_CODE: "0" }), /evicted/u);
+  assert.equal(runRollout({}), "-n default apply -k .\n");
 });
 
 test("Kubernetes rollout script: deletes an unready pod only if the cluster keeps its quorum without that pod", () => {
@@ -87,9 +76,4 @@ test("Kubernetes rollout script: does not evict an unready pod that the quorum n
   assert.match(runRollout({ lossesSafe: 0 }, { health: "disk full" }, unready), /evicted/u);
   assert.match(runRollout({}, {}, { ...unready, SUCCESSOR: "4.68a595" }), /evicted/u);
   assert.match(runRollout({}, {}, { ...unready, READY_PODS: "1", PHASE: "Pending" }), /evicted/u);
-});
-
-test("rollout.sh: removes 0.2.0's obsolete manifest fields before it applies the manifests", () => {
-  const made = runRollout({}, {}, { STRATEGY: "RollingUpdate" });
-  assert.match(made, /"maxUnavailable":null.*"rollingUpdate":null.* apply /su);
 });

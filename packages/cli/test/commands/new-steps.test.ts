@@ -121,17 +121,6 @@ test("quorate new --update: when one of two nodes on a host is removed, the othe
   assert.equal(folder.read("quorate-n1.service"), unit);
 });
 
-test("quorate new --update: the printed restart steps ignore a systemd unit left by version 0.2.0 unless the user opts in", async (t) => {
-  const folder = await createFolder(t, "a b");
-  const restarts = (ended: Ended): string[] => paste(ended).filter((call) => call !== "healthy");
-  folder.write("quorate-n2.service", "[Unit]\n");
-  const ended = await folder.update();
-  assert.deepEqual(restarts(ended), ["a restart quorate", "b restart quorate"]);
-  assert.match(ended.stderr, /create an empty quorate-n2\.service\.new/u);
-  folder.write("quorate-n2.service.new", "");
-  assert.deepEqual(restarts(await folder.update()), ["a restart quorate", "b restart quorate-n2"]);
-});
-
 test("quorate new: the printed steps for local nodes stop at the first failure", async (t) => {
   const folder = await createFolder(t, LOCAL);
   assert.deepEqual(paste(folder.created), ["init", "healthy"]);

@@ -41,7 +41,7 @@ test("when a running cluster's folder is renamed, the cluster can still be liste
   assert.equal(await quorate.succeed("get", "a"), "1\n");
 });
 
-const RELEASED = releasedPrograms();
+const RELEASED = releasedPrograms("787ceaa");
 
 test(
   "a cluster created by the first release starts under the current release, but cannot be downgraded afterwards",
@@ -65,7 +65,7 @@ test(
     assert.equal(await quorate.succeed("get", "a"), "1\n");
     await quorate.succeed("down");
     // Its log now has entries that the first release would skip.
-    assert.throws(() => old("up", "--name", "moved"), /n1.*\n.*has format 12.*reads up to 2/u);
+    assert.throws(() => old("up", "--name", "moved"), /n1.*\n.*has format \d+.*reads up to 2/u);
     await quorate.succeed("up", "--name", "moved");
     assert.equal(await quorate.succeed("get", "a"), "1\n");
   },

@@ -11,8 +11,17 @@ import { eventually, GENEROUS_MS, until } from "@quorate/testkit/eventually";
 import { freePorts } from "@quorate/testkit/free-ports";
 import { QUORATED } from "@quorate/testkit/quorated";
 import { pause } from "@quorate/testkit/real-time";
-import { releasedLibrary, testWithRelease } from "@quorate/testkit/released-programs";
+import {
+  PREVIOUS_RELEASE,
+  releasedLibrary,
+  testWithRelease,
+} from "@quorate/testkit/released-programs";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
+import {
+  BASE_LEVEL,
+  formatNumberOfLevel,
+  NEWEST_LEVEL,
+} from "../../../node/src/kv/primitives/features.ts";
 import type { Ended } from "./run-here.ts";
 import { runHere, TODAY } from "./run-here.ts";
 
@@ -21,146 +30,145 @@ const PREFIX = "shop/";
 /** A snapshot with this much state is sent in several chunks. */
 const PADDING_BYTES = 1024 * 1024;
 
-const RELEASES = [
-  {
-    release: "11e7bc09",
-    held: 7,
-    refusal: /n2 runs an older version\n.*n3 runs an older version/u,
-  },
-  { release: "e4499008", held: 9, refusal: /run the new version: first upgrade n2, n3/u },
-  { release: "1d50e1c7", held: 10, refusal: /run the new version: first upgrade n2, n3/u },
-  { release: "e7590cb8", held: 11, refusal: /run the new version: first upgrade n2, n3/u },
-] as const;
-
-for (const { release, held, refusal } of RELEASES) {
-  testWithRelease(
-    release,
-    "a secure cluster under load is upgraded, rolled back, upgraded again and finalized",
-    async (t, released) => {
-      const site = await Site.start(t, released.quorated);
-      const { nodes } = site;
-      const [n1, n2, n3] = nodes;
-      assert.ok(n1 !== undefined && n2 !== undefined && n3 !== undefined);
-      await site.succeed("init");
-      const { QuorateClient: ReleasedClient } = await releasedLibrary(released);
-      const shop = await site.addUser("shop");
-      await using client = new ReleasedClient(shop);
-      await using newClient = new QuorateClient(shop);
-      const writer = new Writer(async (count) => {
-        const [key, value] = [PREFIX + count, String(count)];
-        const sender = count % 3 === 2 ? newClient : client;
-        if (count % 3 === 0) await sender.put(key, value);
-        // A retry that was applied again would find the key.
-        else assert.ok((await sender.putIfAbsent(key, value)).succeeded, key);
-      });
-      const restart = (node: Daemon, program: string) => site.restart(node, program, writer);
-
-      await restart(n1, QUORATED);
-      await site.shows(
-        /Mixed versions: .*\(reads up to format 12\) on n1; .* on n2, n3\.\n.*Unfinished upgrade/u,
-      );
-      await eventually("a refusal that names the old members", async () => {
-        // The command waits for the old members until its timeout.
-        const { code, stderr } = await site.run("finish-upgrade", "-y", "--timeout", "2s");
-        assert.notEqual(code, 0);
-        return refusal.exec(stderr);
-      });
-      for (const node of [n2, n3]) await restart(node, QUORATED);
-      await site.shows(
-        new RegExp(`^(?![^]*Mixed)[^]*format ${held} is held.*Next: quorate .*finish-upgrade`, "u"),
-      );
-
-      // The old version must be able to read everything that the new version stores and issues.
-      const later = await site.addUser("later");
-      const lease = await client.grantLease(600_000);
-      await client.txn({
-        success: [op.put(`${PREFIX}a`, "", { lease }), op.put(`${PREFIX}b`, "")],
-      });
-      await client.txn({ success: [op.deleteRange({ prefix: `${PREFIX}b` })] });
-      await site.succeed("key", "rotate");
-      const backup = join(site.folder, "held.backup");
-      await site.succeed("snapshot", "save", backup);
-      await site.untilSnapshots();
-      for (const node of nodes) await restart(node, released.quorated);
-      await site.assertSameState(writer);
-      await using laterClient = new ReleasedClient(later);
-      await laterClient.get(`${PREFIX}0`);
-      const inspect = [released.quorate, "snapshot", "status", backup];
-      await promisify(execFile)(process.execPath, inspect);
-
-      for (const node of nodes) await restart(node, QUORATED);
-      const unconfirmed = await site.run("finish-upgrade");
-      assert.match(unconfirmed.stderr, /Enable format 12\? This cannot be undone.*Add -y/u);
-      const denied = await site.run("finish-upgrade", "-y", "--credentials", later.credentials);
-      assert.equal(denied.code, 10, denied.stderr);
-      await site.shows(new RegExp(`format ${held} is held`, "u"));
-      await site.succeed("finish-upgrade", "-y");
-      const again = JSON.parse(await site.succeed("finish-upgrade", "-o", "json"));
-      assert.deepEqual([again.isChanged, again.format], [false, 12]);
-      await site.untilFormat(12);
-      await site.shows(/^(?![^]*(?:Mixed|Unfinished))/u);
-
-      await writer.advance();
-      await site.assertSameState(writer);
-      await n3.terminate("SIGTERM");
-      n3.launch({ program: released.quorated, mayExit: true });
-      await n3.waitForExit();
-      assert.match(n3.outputTail, new RegExp(`has format 12.*reads up to ${held}`, "u"));
-
-      const count = await writer.stop();
-      await lease.revoke();
-      const { kvs } = await client.list({ prefix: PREFIX });
-      assert.equal(kvs.length, count);
-      assert.ok(kvs.every((kv) => kv.version === 1 && kv.keyText() === PREFIX + kv.text()));
-    },
-  );
-}
+const [PREVIOUS, NEWEST] = [formatNumberOfLevel(BASE_LEVEL), formatNumberOfLevel(NEWEST_LEVEL)];
 
 testWithRelease(
-  "e7590cb8",
-  "a typed application under load is upgraded, rolled back, upgraded again and moved to effects",
+  PREVIOUS_RELEASE,
+  "a secure cluster under load is upgraded, rolled back, upgraded again and finalized",
+  async (t, released) => {
+    const site = await Site.start(t, released.quorated);
+    const { nodes } = site;
+    const [n1, n2, n3] = nodes;
+    assert.ok(n1 !== undefined && n2 !== undefined && n3 !== undefined);
+    await site.succeed("init");
+    const { QuorateClient: ReleasedClient } = await releasedLibrary(released);
+    const shop = await site.addUser("shop");
+    await using client = new ReleasedClient(shop);
+    await using newClient = new QuorateClient(shop);
+    const writer = new Writer(async (count) => {
+      const [key, value] = [PREFIX + count, String(count)];
+      const sender = count % 3 === 2 ? newClient : client;
+      if (count % 3 === 0) await sender.put(key, value);
+      // A retry that was applied again would find the key.
+      else assert.ok((await sender.putIfAbsent(key, value)).succeeded, key);
+    });
+    const restart = (node: Daemon, program: string) => site.restart(node, program, writer);
+
+    await restart(n1, QUORATED);
+    await site.shows(/Mixed versions: .* on n1; .* on n2, n3\.\n.*Unfinished upgrade/u);
+    await eventually("a refusal that names the old members", async () => {
+      // The command waits for the old members until its timeout.
+      const { code, stderr } = await site.run("finish-upgrade", "-y", "--timeout", "2s");
+      assert.notEqual(code, 0);
+      return /run the new version: first upgrade n2, n3/u.exec(stderr);
+    });
+    for (const node of [n2, n3]) await restart(node, QUORATED);
+    await site.shows(
+      new RegExp(
+        `^(?![^]*Mixed)[^]*format ${PREVIOUS} is held.*Next: quorate .*finish-upgrade`,
+        "u",
+      ),
+    );
+
+    // The old version must be able to read everything that the new version stores and issues.
+    const later = await site.addUser("later");
+    const lease = await client.grantLease(600_000);
+    await client.txn({
+      success: [op.put(`${PREFIX}a`, "", { lease }), op.put(`${PREFIX}b`, "")],
+    });
+    await client.txn({ success: [op.deleteRange({ prefix: `${PREFIX}b` })] });
+    await site.succeed("key", "rotate");
+    const backup = join(site.folder, "held.backup");
+    await site.succeed("snapshot", "save", backup);
+    await site.untilSnapshots();
+    for (const node of nodes) await restart(node, released.quorated);
+    await site.assertSameState(writer);
+    await using laterClient = new ReleasedClient(later);
+    await laterClient.get(`${PREFIX}0`);
+    const inspect = [released.quorate, "snapshot", "status", backup];
+    await promisify(execFile)(process.execPath, inspect);
+
+    for (const node of nodes) await restart(node, QUORATED);
+    const unconfirmed = await site.run("finish-upgrade");
+    assert.match(unconfirmed.stderr, /Enable format \d+\? This cannot be undone.*Add -y/u);
+    const denied = await site.run("finish-upgrade", "-y", "--credentials", later.credentials);
+    assert.equal(denied.code, 10, denied.stderr);
+    await site.shows(new RegExp(`format ${PREVIOUS} is held`, "u"));
+    await site.succeed("finish-upgrade", "-y");
+    const again = JSON.parse(await site.succeed("finish-upgrade", "-o", "json"));
+    assert.deepEqual([again.isChanged, again.format], [false, NEWEST]);
+    await site.untilFormat(NEWEST);
+    await site.shows(/^(?![^]*(?:Mixed|Unfinished))/u);
+
+    await writer.advance();
+    await site.assertSameState(writer);
+    await n3.terminate("SIGTERM");
+    n3.launch({ program: released.quorated, mayExit: true });
+    await n3.waitForExit();
+    assert.match(n3.outputTail, new RegExp(`has format ${NEWEST}.*reads up to ${PREVIOUS}`, "u"));
+
+    const count = await writer.stop();
+    await lease.revoke();
+    const { kvs } = await client.list({ prefix: PREFIX });
+    assert.equal(kvs.length, count);
+    assert.ok(kvs.every((kv) => kv.version === 1 && kv.keyText() === PREFIX + kv.text()));
+  },
+);
+
+testWithRelease(
+  PREVIOUS_RELEASE,
+  "a state machine under load is upgraded and rolled back",
   async (t, released) => {
     const app = join(temporaryFolder(t), "tickets.mjs");
-    const writeModule = (library: string, define = "defineApplication"): void =>
+    const writeModule = (library: string): void =>
       writeFileSync(
         app,
-        `import { ${define} } from ${JSON.stringify(library)};
-        export default ${define}({ tickets: new Map() })
+        `import { defineStateMachine } from ${JSON.stringify(library)};
+        export default defineStateMachine({ tickets: new Map(), padding: "" })
           .command("take", Number, ({ tickets }, owner) => tickets.set(tickets.size, { owner }).size)
+          .command("pad", (state, _, { index }) => {
+            state.padding = String(index).padEnd(${PADDING_BYTES});
+          })
           .query("owners", ({ tickets }) => [...tickets.values()].map(({ owner }) => owner));`,
       );
-    const [oldLibrary, newLibrary] = [
-      released.clientModule,
-      import.meta.resolve("@quorate/client/lib"),
-    ];
-    writeModule(oldLibrary);
+    writeModule(released.clientModule);
     const site = await Site.start(t, released.quorated, [`--app=${app}`]);
+    const [n1, n2, n3] = site.nodes;
+    assert.ok(n1 !== undefined && n2 !== undefined && n3 !== undefined);
     await site.succeed("init");
-    await site.untilFormat(11);
+    await site.untilFormat(PREVIOUS);
     const { QuorateClient: ReleasedClient } = await releasedLibrary(released);
     await using oldClient = new ReleasedClient(site.adminOptions());
     await using newClient = new QuorateClient(site.adminOptions());
     const writer = new Writer(async (count) => {
       const client = count % 2 === 0 ? oldClient : newClient;
+      const [ticket] = await Promise.all([
+        client.application().apply("take", count),
+        client.put(PREFIX + count, String(count)),
+      ]);
       // A lost or repeated command would shift every later ticket.
-      assert.equal(await client.application().apply("take", count), count + 1);
+      assert.equal(ticket, count + 1);
+      const reader = count % 2 === 0 ? newClient : oldClient;
+      assert.equal((await reader.get(PREFIX + count)).found?.text(), String(count));
     });
-    const rollOut = async (program: string, library: string, define?: string): Promise<void> => {
-      writeModule(library, define);
-      for (const node of site.nodes) await site.restart(node, program, writer);
-      await site.untilSnapshots();
+    const pad = () => newClient.application().apply("pad");
+    await pad();
+    const rollOut = async (program: string, library: string): Promise<void> => {
+      // Both other members run the other version, so its snapshot is what n1 installs.
+      await site.restartBehindSnapshot(n1, program, writer, pad);
+      // n1 has loaded the other version's library, as it would from a bundled module.
+      writeModule(library);
+      for (const leader of [n2, n1]) await site.lead(leader, writer);
+      await site.shows(/Mixed versions/u);
+      await site.restart(n2, program, writer);
+      for (const leader of [n3, n2]) await site.lead(leader, writer);
+      await site.restart(n3, program, writer);
       await site.assertSameState(writer);
     };
 
-    await rollOut(QUORATED, newLibrary);
-    await site.shows(/format 11 is held/u);
-    await rollOut(released.quorated, oldLibrary);
-    // A bundled module keeps its old library when the daemon is upgraded.
-    await rollOut(QUORATED, oldLibrary);
-    await site.succeed("finish-upgrade", "-y");
-    await rollOut(QUORATED, newLibrary, "defineStateMachine");
-    await site.shows(/The state machine logs effects/u);
-    await writer.advance();
+    await rollOut(QUORATED, import.meta.resolve("@quorate/client/lib"));
+    await site.shows(/^(?![^]*Mixed)[^]*The state machine logs effects/u);
+    await rollOut(released.quorated, released.clientModule);
 
     const owners = Array.from({ length: await writer.stop() }, (_, count) => count);
     for (const { address: endpoint } of site.nodes) {
@@ -169,89 +177,11 @@ testWithRelease(
         owners,
       );
     }
+    const { kvs } = await oldClient.list({ prefix: PREFIX });
+    assert.equal(kvs.length, owners.length);
+    assert.ok(kvs.every((kv) => kv.version === 1 && kv.keyText() === PREFIX + kv.text()));
   },
 );
-
-const RELEASES_OF_THIS_FORMAT = [
-  { release: "1302743b", title: "with nothing to finish", flags: [] },
-  { release: "02b74c1be", title: "with lease-reads", flags: ["--lease-reads"] },
-] as const;
-
-for (const { release, title, flags } of RELEASES_OF_THIS_FORMAT) {
-  testWithRelease(
-    release,
-    `a state machine under load is upgraded and rolled back ${title}`,
-    async (t, released) => {
-      const app = join(temporaryFolder(t), "tickets.mjs");
-      const writeModule = (library: string): void =>
-        writeFileSync(
-          app,
-          `import { defineStateMachine } from ${JSON.stringify(library)};
-        export default defineStateMachine({ tickets: new Map(), padding: "" })
-          .command("take", Number, ({ tickets }, owner) => tickets.set(tickets.size, { owner }).size)
-          .command("pad", (state, _, { index }) => {
-            state.padding = String(index).padEnd(${PADDING_BYTES});
-          })
-          .query("owners", ({ tickets }) => [...tickets.values()].map(({ owner }) => owner));`,
-        );
-      writeModule(released.clientModule);
-      const site = await Site.start(t, released.quorated, [`--app=${app}`, ...flags]);
-      const [n1, n2, n3] = site.nodes;
-      assert.ok(n1 !== undefined && n2 !== undefined && n3 !== undefined);
-      await site.succeed("init");
-      await site.untilFormat(12);
-      const { QuorateClient: ReleasedClient } = await releasedLibrary(released);
-      await using oldClient = new ReleasedClient(site.adminOptions());
-      await using newClient = new QuorateClient(site.adminOptions());
-      const writer = new Writer(async (count) => {
-        const client = count % 2 === 0 ? oldClient : newClient;
-        const [ticket] = await Promise.all([
-          client.application().apply("take", count),
-          client.put(PREFIX + count, String(count)),
-        ]);
-        // A lost or repeated command would shift every later ticket.
-        assert.equal(ticket, count + 1);
-        const reader = count % 2 === 0 ? newClient : oldClient;
-        assert.equal((await reader.get(PREFIX + count)).found?.text(), String(count));
-      });
-      const pad = () => newClient.application().apply("pad");
-      await pad();
-      const rollOut = async (program: string, library: string): Promise<void> => {
-        // Both other members run the other version, so its snapshot is what n1 installs.
-        await site.restartBehindSnapshot(n1, program, writer, pad);
-        // n1 has loaded the other version's library, as it would from a bundled module.
-        writeModule(library);
-        for (const leader of [n2, n1]) await site.lead(leader, writer);
-        await site.shows(/^(?![^]*(?:Unfinished|not held))/u);
-        // These sources have the last release's number until the next release.
-        const versions = new Set((await site.statuses()).map((one) => one.softwareVersion));
-        if (versions.size > 1) await site.shows(/Mixed versions/u);
-        await site.restart(n2, program, writer);
-        for (const leader of [n3, n2]) await site.lead(leader, writer);
-        await site.restart(n3, program, writer);
-        await site.assertSameState(writer);
-      };
-
-      await rollOut(QUORATED, import.meta.resolve("@quorate/client/lib"));
-      // Both versions have format 12, so the hold has nothing to keep, and a finish bars no way back.
-      await site.shows(/^(?![^]*(?:Mixed|Unfinished))[^]*The state machine logs effects/u);
-      const finished = JSON.parse(await site.succeed("finish-upgrade", "-o", "json"));
-      assert.deepEqual([finished.isChanged, finished.format], [false, 12]);
-      await rollOut(released.quorated, released.clientModule);
-
-      const owners = Array.from({ length: await writer.stop() }, (_, count) => count);
-      for (const { address: endpoint } of site.nodes) {
-        assert.deepEqual(
-          await oldClient.application().query("owners", undefined, { endpoint }),
-          owners,
-        );
-      }
-      const { kvs } = await oldClient.list({ prefix: PREFIX });
-      assert.equal(kvs.length, owners.length);
-      assert.ok(kvs.every((kv) => kv.version === 1 && kv.keyText() === PREFIX + kv.text()));
-    },
-  );
-}
 
 /** Three nodes with the settings that `quorate new` writes. They stay the same across versions. */
 class Site {

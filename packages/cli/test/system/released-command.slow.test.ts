@@ -1,38 +1,34 @@
 import assert from "node:assert/strict";
-import { readdirSync } from "node:fs";
+import { execFile, spawn } from "node:child_process";
+import { once } from "node:events";
 import { dirname, join } from "node:path";
 import type { TestContext } from "node:test";
+
+import { promisify } from "node:util";
 
 import { op } from "@quorate/client/lib";
 
 import { Daemons } from "@quorate/testkit/daemons";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import type { ReleasedPrograms } from "@quorate/testkit/released-programs";
-import { releasedLibrary, RELEASES_0_1, testWithRelease } from "@quorate/testkit/released-programs";
-import { writeClusterFile } from "../../src/local-cluster/folders/cluster-file.ts";
+import {
+  PREVIOUS_RELEASE,
+  releasedLibrary,
+  testWithRelease,
+  UNSUPPORTED_RELEASE,
+} from "@quorate/testkit/released-programs";
+import { until } from "@quorate/testkit/eventually";
+import type * as Commands from "../../src/commands/index.ts";
+import type * as Runner from "../../src/commands/run-command-line.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 import { type Program, runHere, TODAY } from "./run-here.ts";
 
 /** Loads a release's CLI once, for all its commands. */
 async function loadReleasedCli(programs: ReleasedPrograms): Promise<Program> {
-  const modules = join(dirname(programs.quorate), "../dist");
-  const { runCommandLine } = (await import(join(modules, "command-line.js"))) as {
-    runCommandLine: (...given: [...Parameters<Program>, addCommands: unknown]) => Promise<number>;
-  };
-  const { addAllCommands } = (await import(join(modules, "commands/index.js"))) as {
-    addAllCommands: unknown;
-  };
-  return (args, surroundings) => {
-    // The releases have other names for three members.
-    const { commandPrefix, scriptPath, interrupts } = surroundings;
-    const released = {
-      ...surroundings,
-      wayIn: commandPrefix,
-      script: scriptPath,
-      interrupts: { ...interrupts, claim: () => interrupts.enableGracefulStop() },
-    };
-    return runCommandLine(args, released, addAllCommands);
-  };
+  const folder = join(dirname(programs.quorate), "../dist/commands");
+  const { runCommandLine } = (await import(join(folder, "run-command-line.js"))) as typeof Runner;
+  const { addCommandsFor } = (await import(join(folder, "index.js"))) as typeof Commands;
+  return (args, surroundings) => runCommandLine(args, surroundings, addCommandsFor);
 }
 
 interface Answer {
@@ -57,9 +53,11 @@ function offeredIn(help: string): string[] {
 async function compareHelp(t: TestContext, programs: ReleasedPrograms): Promise<void> {
   const released = await loadReleasedCli(programs);
   const help = async (program: Program, ...names: string[]): Promise<string[]> =>
-    offeredIn((await run(program, "/nowhere", [...names, "--help"])).printed);
+    offeredIn((await run(program, "/nowhere", ["help", ...names])).printed);
   const isCommand = (name: string): boolean => /^[a-z][a-z-]+$/u.test(name);
-  const all = (await help(released)).filter((name) => isCommand(name) && name !== "quorate");
+  const all = (await help(released, "--all")).filter(
+    (name) => isCommand(name) && name !== "quorate",
+  );
   const members = (await help(released, "member")).filter(
     (name) => isCommand(name) && name !== "quorate",
   );
@@ -81,6 +79,11 @@ async function compareHelp(t: TestContext, programs: ReleasedPrograms): Promise<
 /** Each command that prints JSON and needs no second node, in an order in which each has work. */
 const COMMANDS = [
   ["put", "key", "1"],
+  ["get", "k", "--prefix"],
+  ["lease", "grant", "600s"],
+  ["lease", "list"],
+  ["compact", "1"],
+  ["del", "none", "--prefix"],
   ["put", "key", "2", "--if-absent"],
   ["get", "key"],
   ["get", "none"],
@@ -104,15 +107,6 @@ const COMMANDS = [
   ["status", "--endpoints", "127.0.0.1:1"],
 ] as const;
 
-/** The same for the commands that 179b542 added. They run after the first of {@link COMMANDS}. */
-const STORE_COMMANDS = [
-  ["get", "k", "--prefix"],
-  ["lease", "grant", "600s"],
-  ["lease", "list"],
-  ["compact", "1"],
-  ["del", "none", "--prefix"],
-] as const;
-
 /**
  * The paths of the fields of `then` that `now` lacks or has with another type. Null matches any
  * type.
@@ -133,15 +127,11 @@ function missingFields(then: unknown, now: unknown, path: string): string[] {
   );
 }
 
-async function compareJson(
-  t: TestContext,
-  programs: ReleasedPrograms,
-  commands: readonly (readonly string[])[],
-): Promise<void> {
+async function compareJson(t: TestContext, programs: ReleasedPrograms): Promise<void> {
   const { stateHome, basePort } = await LocalQuorate.prepare(t, 1);
   const answersOf = async (program: Program): Promise<Answer[]> => {
     const answers: Answer[] = [];
-    for (const command of [["up", "-n", "1", "--base-port", `${basePort}`], ...commands]) {
+    for (const command of [["up", "-n", "1", "--base-port", `${basePort}`], ...COMMANDS]) {
       answers.push(await run(program, stateHome, ["-o", "json", ...command]));
     }
     return answers;
@@ -149,7 +139,7 @@ async function compareJson(
   const now = await answersOf(TODAY);
   const then = await answersOf(await loadReleasedCli(programs));
   for (const [at, { code, printed }] of then.entries()) {
-    const command = `quorate ${commands[at - 1]?.join(" ") ?? "up"}`;
+    const command = `quorate ${COMMANDS[at - 1]?.join(" ") ?? "up"}`;
     assert.equal(now[at]?.code, code, command);
     const lost = missingFields(JSON.parse(printed), JSON.parse(now[at]?.printed ?? ""), "");
     assert.deepEqual(lost, [], command);
@@ -189,7 +179,6 @@ async function useLibrary(cluster: Daemons, programs: ReleasedPrograms): Promise
 
 async function useTodaysNodes(t: TestContext, programs: ReleasedPrograms): Promise<void> {
   const cluster = await Daemons.start(t, { size: 3 });
-  // The store uses what 787ceaa does not know.
   const lease = await cluster.client.grantLease(600_000, { keepAlive: false });
   await cluster.client.txn({ success: [op.put("leased", "1", { lease })] });
   await useLibrary(cluster, programs);
@@ -230,66 +219,66 @@ async function takeOverLocalCluster(t: TestContext, programs: ReleasedPrograms):
   assert.equal(await succeed(released, "get", "colour"), "blue\n");
 }
 
-for (const release of RELEASES_0_1) {
-  const commands =
-    release === "787ceaa" ? COMMANDS : [COMMANDS[0], ...STORE_COMMANDS, ...COMMANDS.slice(1)];
-  testWithRelease(
-    release,
-    "the current CLI still has every command and flag of an earlier release",
-    compareHelp,
-  );
-  testWithRelease(
-    release,
-    "the current CLI keeps every JSON field and exit code of an earlier release",
-    (t, programs) => compareJson(t, programs, commands),
-  );
-  testWithRelease(
-    release,
-    "the released client library and CLI work with current nodes",
-    useTodaysNodes,
-  );
-}
-testWithRelease(
-  "179b542",
-  "the current CLI can manage that release's local cluster and import its export",
-  takeOverLocalCluster,
-);
-
-for (const release of RELEASES_0_1) {
-  testWithRelease(
-    release,
-    "the old CLI refuses a secure local cluster, and leaves its files untouched",
-    async (t, programs) => {
-      const stateHome = temporaryFolder(t);
-      const directory = join(stateHome, "quorate", "demo");
-      const nodes = [{ id: "n1", host: "127.0.0.1", port: 1, joining: false }];
-      const fields = { name: "demo", clusterId: "demo-1", createdAt: "", directory, nodes };
-      writeClusterFile(dirname(directory), {
-        ...fields,
-        removedIds: [],
-        bootstrapped: true,
-        secure: true,
-      });
-      const released = await loadReleasedCli(programs);
-      for (const args of [["start", "n1"], ["status"], ["down", "--purge", "-y"]]) {
-        const { code, printed } = await run(released, stateHome, [...args, "--name", "demo"]);
-        assert.equal(code, 1, printed);
-        assert.match(printed, /has format 3/u);
-      }
-      assert.deepEqual(readdirSync(directory), ["cluster.json"]);
-    },
-  );
+/** The release's verifier, archiver and dashboard, each as a process of its own. */
+async function useReleasedTools(t: TestContext, programs: ReleasedPrograms): Promise<void> {
+  const cluster = await Daemons.start(t, { size: 3 });
+  const target = ["--endpoints", cluster.endpoints.join(",")];
+  const options = { env: { ...process.env, XDG_STATE_HOME: cluster.directory } };
+  const released = (...args: string[]) =>
+    promisify(execFile)(process.execPath, [programs.quorate, ...target, ...args], options);
+  const archive = join(cluster.directory, "archive");
+  const archiver = spawn(process.execPath, [programs.quorate, ...target, "archive", archive], {
+    ...options,
+    stdio: "ignore",
+  });
+  const exited = once(archiver, "exit");
+  try {
+    await released("verify", "--duration", "2s", "--nemesis", "none");
+    assert.match((await released("dash", "--once")).stdout, /n1[^]*n2[^]*n3/u);
+    const { revision } = await cluster.client.txn({ success: [op.put("last", "1")] });
+    await until("today's command to find the last write in the archive", async () => {
+      const args = ["snapshot", "status", archive, "-o", "json"];
+      const { code, printed } = await run(TODAY, cluster.directory, args);
+      return code === 0 && printed.includes(`"revision": ${revision}`);
+    });
+  } finally {
+    archiver.kill("SIGKILL");
+    await exited;
+  }
 }
 
+/** The local cluster of a release that is too old is refused, but can be stopped and started again. */
+async function upgradeOldLocalCluster(t: TestContext, programs: ReleasedPrograms): Promise<void> {
+  const { stateHome, basePort } = await LocalQuorate.prepare(t, 1);
+  const released = await loadReleasedCli(programs);
+  await run(released, stateHome, ["up", "-n", "1", "--base-port", `${basePort}`]);
+  await run(released, stateHome, ["put", "colour", "blue"]);
+  for (const command of [["get", "colour"], ["status"]]) {
+    const { code, printed } = await run(TODAY, stateHome, [...command, "--timeout", "1s"]);
+    assert.notEqual(code, 0);
+    assert.match(printed, /runs version 0\.7\.0.*upgrade every node to 0\.8 first/su);
+  }
+  for (const command of ["down", "up"]) {
+    const { code, printed } = await run(TODAY, stateHome, [command]);
+    assert.equal(code, 0, printed);
+  }
+  assert.deepEqual(await run(TODAY, stateHome, ["get", "colour"]), { code: 0, printed: "blue\n" });
+}
+
+for (const [title, body] of [
+  ["the current CLI still has every command and flag of that release", compareHelp],
+  ["the current CLI keeps every JSON field and exit code of that release", compareJson],
+  ["the released client library and CLI work with current nodes", useTodaysNodes],
+  ["the released verifier, archiver and dashboard work with current nodes", useReleasedTools],
+  [
+    "the current CLI can manage that release's local cluster and import its export",
+    takeOverLocalCluster,
+  ],
+] as const) {
+  testWithRelease(PREVIOUS_RELEASE, title, body);
+}
 testWithRelease(
-  "787ceaa",
-  "get -o json does not wait for leases to be enabled",
-  async (t, programs) => {
-    const quorate = await LocalQuorate.prepare(t, 1);
-    const up = ["up", "-n", "1", "--base-port", `${quorate.basePort}`];
-    await run(await loadReleasedCli(programs), quorate.stateHome, up);
-    await quorate.succeed("put", "key", "1");
-    const { stdout } = await quorate.runApart(["get", "key", "-o", "json", "--timeout", "1h"]);
-    assert.match(stdout, /"lease": null/u);
-  },
+  UNSUPPORTED_RELEASE,
+  "the current CLI refuses that release's local cluster until it is stopped and started again",
+  upgradeOldLocalCluster,
 );

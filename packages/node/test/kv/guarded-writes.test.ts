@@ -1,11 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { expandGuardedWrite } from "@quorate/wire";
-import {
-  countGuardedWrites,
-  decodeCommand,
-  encodeCommand,
-} from "../../src/kv/commands/command-codec.ts";
+import { decodeCommand, encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 
 const [key, value] = [Buffer.from("k"), Buffer.from("v")];
@@ -27,23 +23,6 @@ test("conditional writes: the compact log encoding has a fixed byte layout, and 
   }
   // The kind, the flags, the key's length and the operand.
   for (const at of [1, 11, 13, 15]) assert.equal(decodeCommand(data.with(at, 8)).kind, "invalid");
-});
-
-test("a conditional write keeps its timestamp, user and session when re-encoded as a transaction", () => {
-  const session = { sessionId: 2, serial: 3, ackedBelow: 1 };
-  const sent = { session, principal: { kind: "admin" }, proposedAtMs: 2e12 } as const;
-  const changes = [
-    { ...putIf(0), ...STEPS, ...sent },
-    { kind: "put", key, value, ...STEPS },
-    { ...putIf(1), ...STEPS },
-  ] as const;
-  for (const [command, count] of [
-    [putIf(0), 1],
-    [{ kind: "changes", changes }, 2],
-  ] as const) {
-    const data = encodeCommand(command, { ...GUARDED, ...sent });
-    assert.equal(countGuardedWrites(data), count);
-  }
 });
 
 test("a conditional write is applied only once, even if its retry uses a different log encoding", () => {

@@ -1,35 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { TestContext } from "node:test";
 import type { ClientReply } from "@quorate/wire";
-import type * as Library from "@quorate/client/lib";
 import { op } from "@quorate/client/lib";
 import { until } from "@quorate/testkit/eventually";
-import { releasedPrograms } from "@quorate/testkit/released-programs";
 import { bytes } from "../server/raw-client.ts";
-import { commandFor, LimitsNode, TIMEOUT_MS } from "./limits-node.ts";
+import { commandFor, LimitsNode } from "./limits-node.ts";
 import { unconditional, filled, first, keyAt, MIB, only, put, read, times } from "./operations.ts";
 
 const TOO_LARGE = { code: "tooLarge", outcome: "notApplied" };
 
 function failureOf(reply: ClientReply): object | null {
   return reply.type === "ErrorReply" ? { code: reply.code, outcome: reply.outcome } : null;
-}
-
-/** Runs `check` with the client of release 179b542, where the checkout has that commit. */
-async function withReleasedClient(
-  t: TestContext,
-  node: LimitsNode,
-  check: (client: Library.QuorateClient) => Promise<void>,
-): Promise<void> {
-  const released = releasedPrograms("179b542");
-  if (typeof released === "string") {
-    t.diagnostic(released);
-    return;
-  }
-  const { QuorateClient } = (await import(released.clientModule)) as typeof Library;
-  await using client = new QuorateClient({ endpoints: [node.address], timeoutMs: TIMEOUT_MS });
-  await check(client);
 }
 
 test("a node lists a lease's keys in pages if they do not fit in one reply", async (t) => {
@@ -42,13 +23,6 @@ test("a node lists a lease's keys in pages if they do not fit in one reply", asy
   );
   const found = await node.client.timeToLive(lease, { keys: true });
   assert.ok(Buffer.concat(found.keys).equals(Buffer.concat(keys)));
-  await withReleasedClient(t, node, async (client) => {
-    await assert.rejects(client.timeToLive(lease, { keys: true }), {
-      ...TOO_LARGE,
-      message: /in pages/u,
-    });
-    assert.notEqual((await client.timeToLive(lease)).ttlMs, null);
-  });
 });
 
 test("large replies: a store holds at most 100,000 leases, and a client can list them all", async (t) => {
@@ -61,7 +35,6 @@ test("large replies: a store holds at most 100,000 leases, and a client can list
   });
   assert.equal(new Set(await node.client.leases()).size, 100_000);
   assert.deepEqual(failureOf(await node.ask({ type: "Leases" })), TOO_LARGE);
-  await withReleasedClient(t, node, (client) => assert.rejects(client.leases(), TOO_LARGE));
 });
 
 test("large replies: a watch gets all 20,000 deletes of one revision, with their previous values", async (t) => {
@@ -93,9 +66,6 @@ test("when an application command's result does not fit in a frame, the client g
   const failure = { code: "tooLarge", outcome: "unknown", message: /was executed/u };
   await assert.rejects(node.client.apply(commandFor(8 * MIB)), failure);
   assert.equal(node.server.status().requestsFailed, requestsFailed + 1, "it was sent once");
-  await withReleasedClient(t, node, (client) =>
-    assert.rejects(client.apply(commandFor(8 * MIB)), failure),
-  );
 });
 
 test("when the replies to several transactions together exceed a connection's capacity, every transaction is still answered", async (t) => {

@@ -17,15 +17,7 @@ import { rowChecksum } from "../../src/storage/log/checksum.ts";
 import { bootstrapDirectory, readLock, StorageError } from "../../src/storage/index.ts";
 import type { StorageErrorCode } from "../../src/storage/index.ts";
 import { entriesOf, persist } from "../contracts/storage.ts";
-import {
-  bootstrapOptions,
-  bootstrapped,
-  change,
-  crashImage,
-  flipByte,
-  open,
-  walFrames,
-} from "./data-place.ts";
+import { bootstrapOptions, bootstrapped, change, crashImage, open } from "./data-place.ts";
 import { mockBuiltin } from "./system-faults.ts";
 
 /** A matcher for `assert.rejects` and `assert.throws`. */
@@ -345,94 +337,6 @@ test("SqliteStorage: peer identities survive a crash", async (t) => {
   await reopened.close();
   change(image, "UPDATE peers SET bootNumber = 1");
   await assert.rejects(open(image), storageError("damaged", /a row of table peers/u));
-});
-
-/** The format 1 definitions of the tables that format 2 replaced. */
-const FORMAT_1 = `
-DROP TABLE meta; DROP TABLE snapshot; DROP TABLE log_bounds; DROP TABLE peers;
-CREATE TABLE meta (
-  id INTEGER PRIMARY KEY CHECK (id = 1), formatVersion INTEGER NOT NULL, clusterId TEXT NOT NULL,
-  nodeId TEXT NOT NULL, incarnation TEXT NOT NULL, createdAt TEXT NOT NULL,
-  checksum INTEGER NOT NULL, openCount INTEGER NOT NULL
-) STRICT;
-CREATE TABLE snapshot (
-  id INTEGER PRIMARY KEY CHECK (id = 1), lastIncludedIndex INTEGER NOT NULL,
-  lastIncludedTerm INTEGER NOT NULL, configuration TEXT NOT NULL, checksum INTEGER NOT NULL
-) STRICT;
-`;
-
-/** A closed directory with four entries, as the first format wrote it. */
-async function ofFormat1(t: TestContext): Promise<string> {
-  const directory = await withLog(t);
-  const database = new SqliteDatabase(join(directory, "raft.db"));
-  database.exec(FORMAT_1);
-  const identity = ["c1", "n1", "i1", "2026-01-01T00:00:00.000Z"];
-  database
-    .prepare("INSERT INTO meta VALUES (1, 1, ?, ?, ?, ?, ?, 7)")
-    .run(...identity, rowChecksum(1, ...identity));
-  const configuration = '{"voters":["n1","n2","n3"],"votersOutgoing":[],"learners":[]}';
-  database
-    .prepare("INSERT INTO snapshot VALUES (1, 0, 0, ?, ?)")
-    .run(configuration, rowChecksum(0, 0, configuration));
-  database.close();
-  return directory;
-}
-
-test("openStorage: migrates a format 1 directory to the current format", async (t) => {
-  const directory = await ofFormat1(t);
-  for (const bootNumber of [8, 9]) {
-    const storage = await open(directory, { expect: { clusterId: "c1", nodeId: "n1" } });
-    assert.equal(storage.identity.incarnation, "i1");
-    assert.equal(storage.identity.bootNumber, bootNumber);
-    assert.deepEqual(
-      storage.recovered.snapshot.configuration,
-      bootstrapOptions(directory).configuration,
-    );
-    assert.equal(storage.recovered.entries.length, 4);
-    assert.deepEqual(storage.recovered.hardState, {
-      currentTerm: 2,
-      votedFor: "n1",
-      commitIndex: 2,
-    });
-    await storage.close();
-  }
-});
-
-test("openStorage: migration from format 1 leaves no torn transaction in the write-ahead log", async (t) => {
-  const directory = await ofFormat1(t);
-  const database = new SqliteDatabase(join(directory, "raft.db"));
-  database.pragma("locking_mode = EXCLUSIVE");
-  database.prepare("UPDATE log SET data = ? WHERE idx = 4").run(new Uint8Array(60_000));
-  const image = crashImage(t, directory);
-  database.close();
-  const walPath = join(image, "raft.db-wal");
-  const [first] = walFrames(walPath);
-  assert.ok(first !== undefined);
-  flipByte(walPath, first.offset + first.bytes - 1);
-  const storage = await open(image);
-  assert.equal(storage.recovered.entries.length, 4);
-  const startedWal = join(crashImage(t, image), "raft.db-wal");
-  await storage.close();
-  const last = walFrames(startedWal).at(-1);
-  assert.ok(last?.isCommit === true);
-  const behind = fs.readFileSync(startedWal).subarray(last.offset + last.bytes);
-  assert.ok(behind.every((byte) => byte === 0));
-});
-
-test("openStorage: leaves a data directory in the old format 1 unchanged when it refuses to open the directory", async (t) => {
-  const directory = await ofFormat1(t);
-  const before = fs.readFileSync(join(directory, "raft.db"));
-  await assert.rejects(
-    open(directory, { expect: { clusterId: "c2" } }),
-    storageError("otherCluster", /belongs to cluster c1/u),
-  );
-  assert.ok(before.equals(fs.readFileSync(join(directory, "raft.db"))));
-  change(directory, "UPDATE snapshot SET lastIncludedIndex = 3");
-  await assert.rejects(open(directory), storageError("damaged", /a row of table snapshot/u));
-  change(directory, "UPDATE meta SET nodeId = 'n2'");
-  await assert.rejects(open(directory), storageError("damaged", /a row of table meta/u));
-  change(directory, "DELETE FROM snapshot");
-  await assert.rejects(open(directory), storageError("damaged", /snapshot has 0 rows/u));
 });
 
 test("SqliteStorage: the data directory's format version rises when the key-value store is upgraded, and never decreases", async (t) => {

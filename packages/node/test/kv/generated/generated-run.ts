@@ -10,6 +10,7 @@ import { DEFAULT_STORE_LIMITS } from "../../../src/kv/state/store-limits.ts";
 import { Housekeeper } from "../../../src/maintenance/housekeeper.ts";
 import type { Call } from "./store-node.ts";
 import { StoreNode } from "./store-node.ts";
+import { asLoggedAt, couldShareEntry, WritableAtEveryLevel } from "./earlier-logs.ts";
 
 /** A step that every node runs identically: it applies an entry, or serves a read. */
 export type Step = { readonly entry: LogEntry } | { readonly read: Call };
@@ -70,7 +71,9 @@ export function generateRun(random: SeededRandom, options: RunOptions): Generate
   for (let sent = 0; sent < requests; sent++) {
     if (sent === upgradeAt) leader.supportLevel(level);
     if (random.chance(0.2)) principal = generator.principal();
-    const call = { request: generator.next(), principal, mayShareLogEntries: random.chance(0.8) };
+    const request = generator.next();
+    const mayShareLogEntries = random.chance(0.8) && couldShareEntry(request, leader.level);
+    const call = { request, principal, mayShareLogEntries };
     if (options.isStoreOnly === true && call.request.type === "Apply") continue;
     if (READS.has(call.request.type)) leader.steps.push({ read: call });
     leader.node.send(call, onReply);
@@ -105,9 +108,10 @@ class Leader {
   readonly #indexStep: number;
   readonly #housekeeper: Housekeeper;
   #servesEtcd: boolean;
+  level: StoreLevel = 1;
 
   constructor(random: SeededRandom, indexStep: number) {
-    const node = new StoreNode(random);
+    const node = new StoreNode(random, undefined, WritableAtEveryLevel);
     this.node = node;
     this.#random = random;
     this.#indexStep = indexStep;
@@ -128,11 +132,11 @@ class Leader {
     });
   }
 
-  /** A cluster stays at level 1 for as long as it has no origin. */
   supportLevel(level: StoreLevel): void {
-    this.node.supportedLevel = level;
-    const origin = level === 1 ? null : { id: "a".repeat(16), founders: [] };
-    this.node.view = { ...this.node.view, origin };
+    this.commit(0);
+    if (level <= this.level) return;
+    this.level = level;
+    this.node.parts.proposer.propose({ kind: "upgrade", level }, null, () => undefined);
     this.commit(0);
   }
 
@@ -149,7 +153,12 @@ class Leader {
     this.#housekeeper.onStep(node.view, node.view);
     for (let next = node.proposals.shift(); next !== undefined; next = node.proposals.shift()) {
       const place = { index: node.lastApplied + this.#indexStep, term: node.view.currentTerm };
-      const entry = { ...place, kind: "command", data: next.data } as const;
+      const data = asLoggedAt(this.level, next.data);
+      if (data === null) {
+        next.done({ kind: "notApplied", code: "notLeader", leaderId: null });
+        continue;
+      }
+      const entry = { ...place, kind: "command", data } as const;
       this.steps.push({ entry });
       const result = node.apply(entry);
       next.done({ kind: "applied", ...place, result });

@@ -1,0 +1,135 @@
+/* Which releases may share a cluster, and which data format a cluster gets while a founder is absent. */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { writeFileSync } from "node:fs";
+import { test } from "node:test";
+import { QuorateClient } from "@quorate/client/lib";
+import type { Daemon } from "@quorate/testkit/daemon";
+import { Daemons } from "@quorate/testkit/daemons";
+import { GENEROUS_MS, until } from "@quorate/testkit/eventually";
+import { QUORATED } from "@quorate/testkit/quorated";
+import {
+  PREVIOUS_RELEASE,
+  testWithRelease,
+  UNSUPPORTED_RELEASE,
+} from "@quorate/testkit/released-programs";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
+import { BASE_LEVEL, formatNumberOfLevel, NEWEST_LEVEL } from "../../src/kv/primitives/features.ts";
+
+const [PREVIOUS, NEWEST] = [formatNumberOfLevel(BASE_LEVEL), formatNumberOfLevel(NEWEST_LEVEL)];
+const HELD = { size: 3, environment: () => ({ QUORATE_HOLD_UPGRADES: "true" }) };
+const WAIT = { timeoutMs: GENEROUS_MS };
+
+function found(node: Daemon, program = QUORATED): void {
+  node.launch({ program, flags: ["--bootstrap"] });
+}
+
+/** A lease needs a format above the first, and its renewal shows that the leader has had its turn. */
+async function assertFormat(cluster: Daemons, nodes: readonly Daemon[], format: number) {
+  await (await cluster.client.grantLease(600_000, { keepAlive: false, ...WAIT })).revoke();
+  await until(`format ${format}`, async () => {
+    const statuses = await Promise.all(nodes.map((node) => cluster.waitForStatus(node)));
+    assert.ok(statuses.every((status) => (status.format ?? 0) <= format));
+    return statuses.every((status) => status.format === format);
+  });
+}
+
+function waitForLine(node: Daemon, pattern: RegExp): Promise<unknown> {
+  return node.waitForLog(({ msg }) => pattern.test(String(msg)));
+}
+
+test("a majority of a new cluster gets the newest format and runs a state machine, even with the hold", async (t) => {
+  const app = join(temporaryFolder(t), "counter.mjs");
+  writeFileSync(
+    app,
+    `import { defineStateMachine } from ${JSON.stringify(import.meta.resolve("@quorate/client/lib"))};
+    export default defineStateMachine({ count: 0 }).command("add", (state) => ++state.count);`,
+  );
+  const cluster = await Daemons.prepare(t, { ...HELD, flags: [`--app=${app}`] });
+  const majority = cluster.nodes.slice(0, 2);
+  for (const node of majority) found(node);
+  await assertFormat(cluster, majority, NEWEST);
+  await using client = new QuorateClient({ endpoints: cluster.endpoints, ...WAIT });
+  assert.equal(await client.application().apply("add"), 1);
+
+  found(cluster.node("n3"));
+  await assertFormat(cluster, cluster.nodes, NEWEST);
+  assert.equal(await client.application().apply("add"), 2);
+});
+
+testWithRelease(
+  PREVIOUS_RELEASE,
+  "a late founder that is too old for the new cluster gets no entry until it is upgraded",
+  async (t, { quorated }) => {
+    const cluster = await Daemons.prepare(t, { size: 3 });
+    const [majority, late] = [cluster.nodes.slice(0, 2), cluster.node("n3")];
+    for (const node of majority) found(node);
+    await assertFormat(cluster, majority, NEWEST);
+    found(late, quorated);
+    await waitForLine(late, /n3 runs an older version.*upgrade n3/u);
+    await cluster.client.put("a", "1", WAIT);
+    assert.equal((await cluster.status(late)).lastLogIndex, 0);
+
+    await late.terminate("SIGTERM");
+    late.launch();
+    await assertFormat(cluster, cluster.nodes, NEWEST);
+  },
+);
+
+testWithRelease(
+  PREVIOUS_RELEASE,
+  "a new cluster whose majority includes that release gets its format, whoever leads",
+  async (t, { quorated }) => {
+    const cluster = await Daemons.prepare(t, { size: 3 });
+    const [today, old] = [cluster.node("n1"), cluster.node("n2")];
+    found(today);
+    // The long timeout lets the current release lead.
+    old.launch({ program: quorated, flags: ["--bootstrap", "--election-timeout-ms=20000"] });
+    await assertFormat(cluster, [today, old], PREVIOUS);
+    assert.equal(await cluster.waitForLeader(), today);
+  },
+);
+
+testWithRelease(
+  PREVIOUS_RELEASE,
+  "its cluster that still waits for a founder gets only its format, and can go back",
+  async (t, { quorated }) => {
+    const cluster = await Daemons.prepare(t, HELD);
+    const majority = cluster.nodes.slice(0, 2);
+    for (const node of majority) found(node, quorated);
+    await cluster.client.put("a", "1", WAIT);
+    assert.equal((await cluster.currentLeaderStatus())?.format, formatNumberOfLevel(1));
+    for (const program of [QUORATED, quorated, QUORATED]) {
+      await Promise.all(majority.map((node) => node.terminate("SIGTERM")));
+      for (const node of majority) node.launch({ program });
+      await assertFormat(cluster, majority, PREVIOUS);
+    }
+
+    found(cluster.node("n3"));
+    await assertFormat(cluster, cluster.nodes, PREVIOUS);
+    assert.equal((await cluster.client.finishUpgrade(WAIT)).previousFormat, PREVIOUS);
+    await assertFormat(cluster, cluster.nodes, NEWEST);
+    assert.equal((await cluster.client.get("a")).found?.text(), "1");
+  },
+);
+
+testWithRelease(
+  UNSUPPORTED_RELEASE,
+  "nodes and clients refuse it with the step to take, after which it joins",
+  async (t, { quorated }) => {
+    const cluster = await Daemons.prepare(t, { size: 3 });
+    const [today, old] = [cluster.node("n1"), cluster.node("n2")];
+    found(today);
+    found(old, quorated);
+    const refusal = /n2 runs version 0\.7\.0.*upgrade every node to 0\.8 first, or stop all nodes/u;
+    await Promise.all([waitForLine(today, refusal), waitForLine(old, refusal)]);
+    assert.equal((await cluster.waitForStatus(today)).lastLogIndex, 0);
+    await using client = new QuorateClient({ endpoints: [old.address], timeoutMs: 1000 });
+    await assert.rejects(client.put("a", "1"), { outcome: "notApplied", message: refusal });
+    await assert.rejects(client.status(old.address), { message: refusal });
+
+    await old.terminate("SIGTERM");
+    old.launch();
+    await assertFormat(cluster, [today, old], NEWEST);
+  },
+);
