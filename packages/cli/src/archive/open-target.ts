@@ -46,7 +46,7 @@ function holdsArchive(folder: string): boolean {
 /**
  * Rejects text that looks like a mistyped S3 address. Treating it as a directory would keep the
  * archive on this host without anybody noticing. The text is accepted if that directory already
- * holds an archive, because scripts written for version 0.3 may use such a path.
+ * holds an archive.
  * @throws CommandError `usage`
  */
 export function rejectMistypedAddress(text: string): void {

@@ -99,11 +99,7 @@ export interface Platform {
   readonly etcdEndpoints: readonly string[];
   /** The shell command prefix that runs `quorate` with admin credentials. */
   readonly adminCommand: string;
-  /**
-   * Overrides the commands that wait for a healthy cluster during an update. This is needed where
-   * `adminCommand` runs the CLI inside a node's container. The container may still have the CLI of
-   * release 0.2.0, which waits forever if the store is nearly full.
-   */
+  /** Overrides the commands that wait for a healthy cluster during an update. */
   readonly healthWaitCommands?: readonly string[];
   /** Warnings to show after the deployment folder has been written. */
   readonly warnings?: () => string[];

@@ -2,7 +2,6 @@ import { parseAddress } from "@quorate/wire/net";
 
 import { CommandError } from "../shell/errors.ts";
 import { quoteForShell } from "../shell/shell-word.ts";
-import { recordedChecksum } from "./checksum-line.ts";
 import type { Deployment, GeneratedFile, PlannedNode } from "./deployment.ts";
 import { CONFIG_FILE, CONFIG_FOLDER, DEFAULT_PORT, HTTP_PORT, KEY_FILE } from "./deployment.ts";
 import { hostOf, isLoopback, machineOf } from "./host-list.ts";
@@ -35,11 +34,6 @@ export function unitName(node: PlannedNode, { nodes, nodesWithNamedUnits }: Depl
  * Finds the nodes for which an earlier run of `quorate new` wrote a named unit,
  * `quorate-NAME.service`. These nodes keep that unit. The match is by name, so a new node with a
  * removed node's name also gets a named unit.
- *
- * Generated files contain a checksum, except those from release 0.2.0. That release could switch a
- * node to `quorate.service`, once the node was alone on its host, and leave the unused named file
- * behind. So a file without a checksum is ignored. If such a file is still in use, the operator
- * says so by creating `quorate-NAME.service.new`.
  */
 export function findNodesWithNamedUnits(
   previousDeployment: Deployment,
@@ -47,7 +41,7 @@ export function findNodesWithNamedUnits(
   readFile: (path: string) => string | null,
 ): Set<string> {
   const hasNamedUnitFile = ({ name }: PlannedNode): boolean =>
-    recordedChecksum(readFile(`quorate-${name}.service`) ?? "") !== null ||
+    readFile(`quorate-${name}.service`) !== null ||
     readFile(`quorate-${name}.service.new`) !== null;
   const named = [
     ...previousDeployment.nodes.filter(

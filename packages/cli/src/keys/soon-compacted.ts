@@ -15,8 +15,7 @@ const COMPACTION_WAIT_MS = 600;
 /**
  * Waits briefly after a write, then tells whether `revision`, which holds the values before the
  * write, has been compacted. If so, the write cannot be undone from the history. A leader compacts
- * this early if it needs space for writes, if the history exceeds the setting `history-bytes`, or
- * if it runs release 0.2.
+ * this early if it needs space for writes, or if the history exceeds the setting `history-bytes`.
  */
 export async function isUndoRevisionCompacted(
   context: CommandContext,

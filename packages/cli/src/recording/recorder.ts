@@ -103,10 +103,7 @@ export class Recorder {
     }
   }
 
-  /**
-   * Returns null if the node is down, runs release 0.1 (which has no traces), or rejects the
-   * request.
-   */
+  /** Returns null if the node is down, or rejects the request. */
   async #readPage(id: string, previousPage: TracePage | null): Promise<TracePage | null> {
     try {
       const page = await this.#client.inspect(this.#addresses.get(id) ?? "").trace(previousPage);

@@ -89,7 +89,7 @@ export class EndpointCheck {
    */
   recordStatus(link: NodeLink, status: NodeStatus): void {
     // A cluster's `origin` is a unique id chosen at its creation. Take it from the handshake,
-    // because older nodes do not report it in their status.
+    // which also has the origin that a node without entries has joined.
     this.#statuses.set(link, { ...status, origin: link.nodeHello?.origin ?? null });
     if (this.#hasPassed) this.#warnOnce(this.#describeMixedClusters());
   }

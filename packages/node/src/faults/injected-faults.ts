@@ -224,15 +224,14 @@ export class InjectedFaults {
     severity: EventDraft["severity"],
     text: string,
   ): void {
-    // Clients of earlier releases also read these events. They expect `durationMs` in a disk event,
-    // and `peer` in a network event.
-    const legacyDetails =
+    // Every disk event has `durationMs`, and every network event has `peer`.
+    const commonDetails =
       fault.kind === "disk" ? { durationMs: fault.delayMs } : { peer: fault.peer };
     this.#options.telemetry.emit({
       kind,
       severity,
       text,
-      details: { ...legacyDetails, fault: fault.kind },
+      details: { ...commonDetails, fault: fault.kind },
     });
   }
 }

@@ -1,7 +1,7 @@
 import type { NodeStatus } from "@quorate/wire";
 import type { NodeIdentity } from "../reports/node-status.ts";
 
-/** The status of a node without data. To older clients it is a follower that waits to be added. */
+/** The status of a node without data. Its Raft fields are those of a follower without a log. */
 export const BLANK_STATUS: Omit<NodeStatus, keyof NodeIdentity> = {
   role: "follower",
   firstLogIndex: 1,

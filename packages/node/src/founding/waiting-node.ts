@@ -133,8 +133,8 @@ export class WaitingNode {
   }
 
   /**
-   * What the node is waiting for, as reported to clients. The flag `acceptsUnrecorded` tells them
-   * that this release supports the optional field `RestorePlan.unrecordedSinceMs`.
+   * What the node is waiting for, as reported to clients. The flag `acceptsUnrecorded` is for commands
+   * of 0.8, which otherwise omit `RestorePlan.unrecordedSinceMs`.
    */
   get status(): WaitingStatus {
     const { name, initialCluster } = this.#options;

@@ -191,7 +191,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     const { end: changesEndBefore } = state.versions.changes;
     const result = this.#applyCommand(entry);
     assert(!state.isStaging, "an entry has not made the writes that were staged for it");
-    // Store level 1, that of release 0.1, keeps only the newest values.
+    // Store level 1 keeps only the newest values.
     if (!hasFeature(state, "mvcc") && state.revision > revisionBefore) {
       state.versions.compact(state.revision);
     }

@@ -71,7 +71,7 @@ export function checkAddress(newAddress: NewAddress, input: AddressCheckInput): 
     return { kind: "fine", steps: [step] };
   }
   const remedy = isNewMember
-    ? `while a member is down or runs an older release, the cluster cannot detect another ` +
+    ? `until all members have been up at once, the cluster cannot detect another ` +
       `cluster's data: start ${id} there first, with --join, or force the change`
     : `start ${id} there first, or force the change if it will move there later`;
   const message = `${address} ${probeResult.reason}; ${remedy}`;

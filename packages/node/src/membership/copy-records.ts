@@ -1,8 +1,8 @@
 /*
  * Persistent records about nodes that were started from a copy of a data directory (a clone, a
  * backup or a reverted disk).
- * Earlier releases must still be able to open the directory, so the records reuse its table of
- * known peers (docs/internals/disk-format.md). Each record is a row with an id that no node can
+ * The records are in the data directory's table of known peers
+ * (docs/internals/disk-format.md). Each record is a row with an id that no node can
  * have, such as "(copy of n2)". The row's `incarnation` field holds the record's text.
  */
 import type { Acknowledged, NodeId } from "@quorate/wire";
@@ -18,14 +18,6 @@ export interface RefusedCopy {
   readonly bootId: string;
   /** The term, vote and log position that the member had acknowledged at the time of the refusal. */
   readonly acknowledgedAtRefusal: Acknowledged;
-  /**
-   * How many times the member was known to have started when the copy was refused. Until a later
-   * start is recorded, a handshake in the member's name could come from the copy. So it must
-   * include a term and log position, to be compared with `acknowledgedAtRefusal`.
-   * The value 0 waives this requirement. It is used if the member's release is too old to send a
-   * term and log position.
-   */
-  readonly bootNumber: number;
 }
 
 export function readRefusedCopy(directory: NodeDirectory, id: NodeId): RefusedCopy | null {
@@ -33,13 +25,13 @@ export function readRefusedCopy(directory: NodeDirectory, id: NodeId): RefusedCo
   if (row === null) return null;
   // The cast is safe: the row's checksum shows that this program wrote it.
   const acknowledgedAtRefusal = JSON.parse(row.incarnation) as Acknowledged;
-  return { bootId: row.bootId, bootNumber: row.bootNumber, acknowledgedAtRefusal };
+  return { bootId: row.bootId, acknowledgedAtRefusal };
 }
 
 export function writeRefusedCopy(directory: NodeDirectory, id: NodeId, copy: RefusedCopy): void {
   const row = {
     incarnation: JSON.stringify(copy.acknowledgedAtRefusal),
-    bootNumber: copy.bootNumber,
+    bootNumber: 0,
   };
   directory.rememberPeer(`(copy of ${id})`, { ...row, bootId: copy.bootId }, () => undefined);
 }

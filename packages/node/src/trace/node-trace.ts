@@ -127,8 +127,7 @@ export class NodeTrace implements TraceSink {
   /**
    * Records that a snapshot chunk was sent. The driver sends chunks, so they do not appear among
    * the core's outputs. The message is recorded as extra cells of a `time` row, instead of in a row
-   * of its own. That keeps older releases able to read the trace: they ignore extra cells, but
-   * reject an unknown kind of row.
+   * of its own. A reader ignores extra cells, but rejects an unknown kind of row.
    */
   chunkSent(to: NodeId, message: InstallSnapshot): void {
     this.cells.push("time", this.#options.wallMs(), to);

@@ -44,7 +44,7 @@ export interface Canary {
    */
   readonly says: RegExp;
   /**
-   * Whether the run uses the store features added after release 0.1, such as transactions, watches
+   * Whether the run uses the store features above level 1, such as transactions, watches
    * and leases. Default: false.
    */
   readonly usesStore?: boolean;

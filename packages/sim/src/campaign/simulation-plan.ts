@@ -167,7 +167,7 @@ export interface SimulationPlan {
   /** TTL of the client library's sessions. */
   readonly sessionTtlMs: number;
   /**
-   * Settings for the etcd-style store features added after Quorate 0.1; null if the run does not
+   * Settings for the etcd-style store features above level 1; null if the run does not
    * use them.
    */
   readonly store: StoreSettings | null;

@@ -63,7 +63,7 @@ export async function checkRottenSnapshot(
   await cluster.runUntil(isStored, STEP_LIMIT_US);
   cluster.trace.record("rot", leader.id, leader.disk.snapshot.lastIncludedIndex);
   leader.corruptSnapshot((sizeBytes) => random.below(sizeBytes));
-  // The store of 0.1 has no entry that a leader could write by itself, and a snapshot needs one.
+  // A store at level 1 has no entry that a leader could write by itself, and a snapshot needs one.
   if (plan.store === null) writer.write(leader, 1, 0);
   reconnect();
   await requireCatchUp(cluster, follower, `after the snapshot of ${leader.id} had rotted`);

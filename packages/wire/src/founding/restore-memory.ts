@@ -11,8 +11,7 @@ const BYTES_PER_KEY = 64;
  * The memory allowed for the node itself while an application (a user's state machine) loads its
  * state from the backup. The node is idle then, and needs under 96 MiB. On top of this, the
  * estimate counts the application's state twice: as saved bytes, and as rebuilt state.
- * Do not raise this constant. Release 0.4 can restore application states of about 100 MiB, and a
- * higher value would reject them.
+ * A higher value would refuse backups that can be restored.
  */
 const IDLE_BYTES = 128 * MIB;
 

@@ -7,11 +7,7 @@ import * as t from "./codec/schema.ts";
 import { nameCharacters, passwordBytes } from "./limit-table.ts";
 import type { KeyRange } from "./store.ts";
 
-/**
- * The capability that a node announces if it supports access control: users, roles, and log entries
- * that record which user sent them. The cluster can use access control once its data format has
- * been upgraded to level 5.
- */
+/** Capability of a client that knows the error codes and the events of access control. */
 export const ACCESS_CAPABILITY = "access";
 
 /**

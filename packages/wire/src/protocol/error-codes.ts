@@ -69,8 +69,6 @@ const ERROR_DEFINITIONS = {
     retry: "elsewhere",
     text: "fault injection is disabled: this node was not started with --allow-faults",
   },
-  // Older clients do not know the following codes. They never receive them, because these codes
-  // answer only the newer requests, such as transactions and leases, which need `STORE_CAPABILITY`.
   compacted: { retry: "never", text: "the revision is compacted, and can no longer be read" },
   futureRevision: { retry: "never", text: "the store has not reached the revision yet" },
   keyNotFound: { retry: "never", text: "there is no such key" },

@@ -94,8 +94,8 @@ export const REPLACES = t.emptyAsMissing(t.optional(REPLACED_ORIGINS, null));
  * Identifies one history of a cluster. Each bootstrap, restore or recovery starts a new history,
  * with a new origin. So a server's origin says which history its log entries belong to.
  *
- * The leader creates the origin by appending a configuration entry, once every member runs a
- * release that supports origins.
+ * The leader creates the origin by appending a configuration entry, once it is connected to every
+ * member.
  */
 export interface Origin extends t.Of<typeof ORIGIN> {}
 const ORIGIN = t.tuple(
@@ -168,9 +168,6 @@ const UNCHECKED_CONFIGURATION = t.tuple(
      * `n1.3fa9c2`. The first member named `n1` is listed here at once. If `n1` loses its data and
      * joins again with a new suffix, that may be an accident. So the new id is listed only after an
      * operator confirms it in a membership change, such as `quorate member promote`.
-     *
-     * An older release drops this list. That is safe: the operator only has to confirm those ids
-     * again.
      */
     confirmed: omittedIfEmpty(SORTED_NODE_IDS),
   },

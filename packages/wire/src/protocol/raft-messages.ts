@@ -238,8 +238,8 @@ export const RAFT_CODECS = t.byType(
      */
     installed: t.boolean,
     /**
-     * How many bytes after `nextOffset` the follower can queue for its disk. Releases up to 0.6 do
-     * not send it. The Raft algorithm does not use this field.
+     * How many bytes after `nextOffset` the follower can queue for its disk. The Raft algorithm
+     * does not use this field.
      */
     windowBytes: t.optional(t.integer),
   }),

@@ -7,7 +7,7 @@ type StoreContents = Pick<
   "keyCount" | "stateMachineLog" | "stateMachineBytes" | "stateMachineMaxBytes"
 >;
 
-/** Whether a state counts against the quota. Release 0.6 counts it, but does not report its size. */
+/** Whether a state counts against the quota. It may do so before it has been measured. */
 export function countsStateMachine({
   stateMachineBytes = null,
   stateMachineLog,

@@ -39,7 +39,7 @@ export const OBSERVED_FACTS = {
 } as const;
 
 /**
- * The causal links of an event on `node`. An event from an older release may lack a field of
+ * The causal links of an event on `node`. An event in an old recording may lack a field of
  * `details`. A fact built from that field then contains the text "undefined", and links to no other
  * event.
  */
@@ -91,7 +91,7 @@ function followerLinks(node: NodeId, { kind, details }: NodeEvent): CausalLinks 
   const { term, leaderId } = details;
   const recurringLikelyCauses = [OBSERVED_FACTS.rejoined(node)];
   if (typeof leaderId === "string") return { requires: [`leader ${term}`], recurringLikelyCauses };
-  // Older releases omit `leaderId`, so a message from the new leader is only a possible cause of
+  // Old recordings omit `leaderId`, so a message from the new leader is only a possible cause of
   // the role change.
   const leaderFacts = leaderId === undefined && kind !== "termChanged" ? [`leader ${term}`] : [];
   return {

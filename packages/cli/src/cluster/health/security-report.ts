@@ -29,10 +29,7 @@ interface NodeSecurity extends SecurityStatus {
   readonly id: NodeId;
 }
 
-/**
- * Summarizes the nodes' security settings. Returns null if no node replies, or if all run version
- * 0.1, which does not report these settings.
- */
+/** Summarizes the nodes' security settings. Returns null if no node reports them. */
 export function reportSecurity({ nodes }: ClusterReport, nowMs: number): SecurityReport | null {
   const statuses = nodes.flatMap((node) => statusOf(node) ?? []);
   const nodeSecurity = statuses.flatMap(({ nodeId: id, security }) =>

@@ -35,10 +35,6 @@ const CLOCK_READINGS = 5;
 const CLOCK_RESOLUTION_MS = 1;
 const HEADINGS = ["NODE", "SYNC p50", "SYNC max", "ROUND TRIP", "LOOP DELAY", "CLOCK"];
 
-/**
- * Resolves with null if the request fails. For example, a node of version 0.1 rejects measurement
- * requests.
- */
 function nullOnRequestError<T>(request: Promise<T>): Promise<T | null> {
   return request.catch((error: unknown) => {
     if (error instanceof RequestError) return null;

@@ -65,8 +65,7 @@ export class LiveEpisodes implements EpisodeSource {
 
   /**
    * Call whenever the cluster's state changes. After each election, reads the traces promptly,
-   * because the election's events can be lost in two ways. A node that took part may stop. Or a
-   * busy node that runs an older release may drop those events to make room for newer ones.
+   * because the election's events are lost if a node that took part stops.
    */
   onClusterChange(): void {
     this.#resetIfClusterReplaced();

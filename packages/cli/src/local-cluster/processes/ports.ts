@@ -106,8 +106,5 @@ export function findPortOwner(port: number): PortOwner | null {
   );
   if (pid === undefined) return null;
   const program = readLines(`/proc/${pid}/comm`)[0] ?? "";
-  // Up to 0.7, a daemon's `comm` is the name of Node's main thread. So look at the command line.
-  const isDaemon = /\/quorated(?:\.js)?\0/u.test(readLines(`/proc/${pid}/cmdline`)[0] ?? "");
-  if (isDaemon) return { pid: Number(pid), program: "quorated" };
   return { pid: Number(pid), program: program === "" ? "a program" : program };
 }

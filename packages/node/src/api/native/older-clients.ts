@@ -1,6 +1,6 @@
 /*
- * Older clients, which do not announce the capability `access`, do not know these error codes and
- * event kinds. A client rejects unknown enum values, so these are never sent to an older client.
+ * A client need not announce the capability `access`. It may then reject these error codes and event
+ * kinds as unknown, so it never gets them.
  */
 import type { ErrorReply, NodeEventKind, RequestErrorCode, StreamMessage } from "@quorate/wire";
 
@@ -18,8 +18,8 @@ const AUDIT_KINDS: ReadonlySet<NodeEventKind> = new Set([
 ]);
 
 /**
- * Adapts an error for an older client: a code in `ACCESS_CODES` becomes `invalid`, which no
- * released client retries. The other codes that such a client does not know need no mapping. They
+ * Adapts an error for such a client: a code in `ACCESS_CODES` becomes `invalid`, which is not
+ * retried. The other codes that such a client does not know need no mapping. They
  * answer only user management requests, which it never sends.
  */
 export function withLegacyErrorCode(reply: ErrorReply): ErrorReply {

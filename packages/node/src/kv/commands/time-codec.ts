@@ -16,8 +16,8 @@ export const TIME_PREFIX_BYTES = 8;
  * Encodes a command with its time as a prefix. To avoid a copy, `allocate` reserves room for the
  * prefix in front of each buffer that it returns. `encode` must return the last buffer that it
  * allocated.
- * If the command fits in an entry only without the prefix, the prefix is omitted. Earlier releases
- * accept a command of that size, so this release must too.
+ * If the command fits in an entry only without the prefix, the prefix is omitted, so that the prefix
+ * does not lower the documented limit.
  */
 export function withTime(timeMs: number, encode: (allocate: Allocate) => Uint8Array): Uint8Array {
   let data!: Uint8Array;

@@ -13,10 +13,6 @@ import type { StateHash } from "../primitives/state-hash.ts";
  */
 const LEASE_HASH_TAG = 3;
 
-/**
- * The error message for reaching the limit on leases. Do not change its first words: when a node of
- * an older release forwards a request, it recognizes this error by matching them.
- */
 export function tooManyLeasesMessage(maximum: number): string {
   return `the store already has the maximum of ${maximum} leases`;
 }

@@ -7,8 +7,7 @@
  * event loop. None of that is needed here: these transactions are too small to exceed the limits on
  * a transaction's work, and no later step has to see the write.
  *
- * Both paths must give exactly the same result, because members on an older release apply the same
- * entry with `TransactionRun`.
+ * Both paths must give exactly the same result, because the path is not part of the log.
  */
 import type { Operation, OperationAnswer, PutOperation, Transaction } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";

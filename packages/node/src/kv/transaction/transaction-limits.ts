@@ -47,8 +47,8 @@ const DEFAULT_LIMITS: CostLimits = {
 };
 /**
  * Higher limits for transactions with more operations than the default `max-txn-ops`. Shorter
- * transactions keep the default limits, because they may come from older clients, which cannot
- * decode such long replies.
+ * transactions keep the default limits, because they may come from clients without the capability
+ * `large-revisions`, which cannot decode such long replies.
  */
 const LONG_TRANSACTION_LIMITS: CostLimits = {
   ...DEFAULT_LIMITS,
@@ -112,9 +112,7 @@ export function noCost(): TransactionCost {
 export function checkCost(cost: TransactionCost, limits: CostLimits): StoreRefusal | null {
   const { keys, deletedKeys, records, recordBytes, stepValues } = cost;
   if (deletedKeys > limits.deletedKeys) {
-    return tooLarge(
-      `until every member is upgraded and a held upgrade is finished (quorate finish-upgrade), one request can delete at most ${limits.deletedKeys} keys`,
-    );
+    return tooLarge(`one request can delete at most ${limits.deletedKeys} keys`);
   }
   if (keys > LIMITS.scannedKeys.value) {
     return tooLarge(`one request can scan at most ${LIMITS.scannedKeys.value} keys`);

@@ -38,8 +38,7 @@ export function checkTransactionLength(
   const defaultMax = LIMITS.transactionOperations.value;
   const isTooLong = transactionLength(transaction) > maxTxnOps;
   // While the default operation limit applies, also limit how many values the encoded transaction
-  // contains. A member on an older release cannot decode an entry with too many values, and would
-  // skip it.
+  // contains, as the manual's limits say.
   if (!isTooLong && (maxTxnOps > defaultMax || countEncodedValues(transaction) < BODY_VALUES_MAX)) {
     return null;
   }

@@ -1,5 +1,5 @@
 /*
- * The format of the auth tokens of the etcd API, since release 0.2. A token consists of base64url
+ * The format of the auth tokens of the etcd API. A token consists of base64url
  * parts, joined by dots:
  *
  * claims . signature . the issuing node's certificate in DER [. intermediate CAs]

@@ -103,8 +103,8 @@ function messageFromJson(type: Message<unknown>, json: unknown, name: string): o
 
 /**
  * Drops all but one field of a `oneof`. Some clients set several fields, because they serialize
- * every field of a struct, even those that are zero. etcd rejects such requests. Released versions
- * of Quorate accept them, so they must keep working.
+ * every field of a struct, even those that are zero. etcd rejects such requests, but the manual
+ * promises that they work here.
  */
 function withSingleOneOfMember(type: Message<unknown>, message: Fields): Fields {
   const kept =
