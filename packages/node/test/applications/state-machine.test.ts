@@ -88,17 +88,12 @@ test("state machine: a waiting query is answered at every member by the commit, 
   assert.deepEqual(answers, ["second", "second", "second"]);
 });
 
-test("state machine: a new cluster answers queries, but takes commands only once its last founder has started", async (scene) => {
+test("state machine: a new cluster takes commands as soon as a majority runs, and its last founder gets them", async (scene) => {
   const cluster = new ListCluster(scene);
   await cluster.restart(["n1", "n2"]);
-  assert.deepEqual(await scene.until(cluster.list.query("items")), []);
-  await assert.rejects(scene.until(cluster.list.apply("add", "early", { timeoutMs: 1000 })), {
-    outcome: "notApplied",
-    message: /once all members have been up/u,
-  });
+  assert.equal(await cluster.apply("add", "early"), 1);
   await cluster.restart(["n3"]);
-  cluster.leader?.crash();
-  assert.equal(await cluster.apply("add", "late"), 1);
+  await cluster.assertItems(["early"]);
 });
 
 test("state machine: a session from before the last founder started carries its first command through a failover", async (scene) => {

@@ -115,8 +115,8 @@ test("openStorage: refuses the data of another cluster or node", async (t) => {
 
 test("openStorage: refuses a newer format", async (t) => {
   const directory = bootstrapped(t);
-  change(directory, "UPDATE meta SET formatVersion = 13");
-  await assert.rejects(open(directory), storageError("newerFormat", /has format 13.*up to 12/u));
+  change(directory, "UPDATE meta SET formatVersion = 14");
+  await assert.rejects(open(directory), storageError("newerFormat", /has format 14.*up to 13/u));
 });
 
 /** What may happen to stored rows, and what the refusal says about it. */
