@@ -9,6 +9,7 @@ import { cluster } from "./scripted-node.ts";
 async function fastPollingClient(t: TestContext) {
   const group = await cluster(t, 4);
   group.members = [group.node(0)];
+  for (const node of group.nodes) node.hello = { origin: "ours" };
   const platform = steppedPlatform();
   const stack = {
     ...platform.stack,

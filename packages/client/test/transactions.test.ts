@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
 import type { KeyRecord, OperationAnswer, Transaction, TxnRequest } from "@quorate/wire";
-import { LARGE_REVISIONS_CAPABILITY } from "@quorate/wire";
+import { CLIENT_REQUESTS, REQUEST_LEVEL } from "@quorate/wire";
 import { compare, json, op, QuorateClient, readEntries } from "@quorate/client/lib";
 import { steppedPlatform } from "../../testkit/src/manual-time.ts";
 import { cluster, refusal, type ScriptedCluster } from "./scripted-node.ts";
@@ -192,11 +192,32 @@ test("get: the found value has text() and json() methods, and still equals a pla
   assert.deepEqual(Object.keys({ ...found }).length, 4);
 });
 
+/** Treats these requests as those of a later release, until the test ends. */
+function requireNextLevel(t: TestContext, ...types: (keyof typeof CLIENT_REQUESTS)[]): void {
+  for (const type of types) {
+    Object.assign(CLIENT_REQUESTS[type], { level: REQUEST_LEVEL + 1 });
+    t.after(() => void Reflect.deleteProperty(CLIENT_REQUESTS[type], "level"));
+  }
+}
+
+test("a request that an older node does not support is not sent, and fails with a 'notUpgraded' error", async (t) => {
+  requireNextLevel(t, "Txn");
+  const group = await cluster(t, 1);
+  await using client = new QuorateClient(
+    { endpoints: group.endpoints, timeoutMs: 300 },
+    steppedPlatform(),
+  );
+  await assert.rejects(client.txn({}), { code: "notUpgraded", outcome: "notApplied" });
+  await client.put("k", "v");
+  assert.deepEqual([group.node(0).connections.length, group.node(0).count("Txn")], [1, 0]);
+});
+
 test("client: when only one node is new enough to support a read request, the client finds that node despite a down member", async (t) => {
+  requireNextLevel(t, "History", "ReadEntries");
   const group = await cluster(t);
   const upgraded = group.node(2);
   await Promise.all([group.node(1).stop(), upgraded.stop()]);
-  upgraded.capabilities = [...upgraded.capabilities, LARGE_REVISIONS_CAPABILITY];
+  upgraded.hello = { requestLevel: REQUEST_LEVEL + 1 };
   upgraded.react = (request) =>
     request.type === "Status"
       ? group.answer(upgraded, request)

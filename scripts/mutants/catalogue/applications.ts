@@ -169,9 +169,9 @@ export const APPLICATION_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "session-ids-repeat",
     file: "packages/node/src/service/writes/write-requests.ts",
-    find: "{ sessionId: randomId(random) }",
-    replace: "{ sessionId: 7 }",
-    test: "packages/node/test/system/released-sessions.slow.test.ts",
+    find: "sessionId: randomId(random) }",
+    replace: "sessionId: 7 }",
+    test: "packages/node/test/applications/lineages.slow.test.ts",
   },
   {
     rule: "store",

@@ -76,8 +76,8 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     rule: 11,
     name: "leader-without-a-quorum-stays",
     file: "packages/node/src/raft/leader.ts",
-    find: "} else if (!isQuorumActive(state, leader)) {",
-    replace: "} else if (false) {",
+    find: "true && !isQuorumActive(state, leader)) {",
+    replace: "true && false) {",
   },
   {
     rule: 12,

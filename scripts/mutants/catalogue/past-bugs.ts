@@ -12,11 +12,11 @@ export const PAST_BUG_MUTANTS: readonly Mutant[] = [
   },
   {
     rule: 48,
-    name: "voter-breaks-a-lease-in-a-known-term",
-    file: "packages/node/src/raft/request-vote.ts",
-    find: "isBoundByLease(state, request) ?",
-    replace: "false ?",
-    test: "packages/node/test/raft/lease.test.ts",
+    name: "read-relies-on-earlier-heartbeats",
+    file: "packages/node/src/raft/read-index.ts",
+    find: "leader.round += 1;",
+    replace: "leader.round += 0;",
+    test: "packages/node/test/raft/read-index.test.ts",
   },
   {
     rule: 19,

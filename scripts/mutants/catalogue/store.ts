@@ -137,10 +137,10 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     rule: "store",
-    name: "transactions-share-an-entry-before-the-upgrade",
+    name: "writes-precede-the-upgrade",
     file: "packages/node/src/service/writes/write-requests.ts",
-    find: 'hasFeature(store, "batchedTransactions")',
-    replace: "true",
+    find: "store.level < BASE_LEVEL &&",
+    replace: "false &&",
     test: "packages/node/test/service/batched-transactions.test.ts",
   },
   {

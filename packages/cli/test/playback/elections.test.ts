@@ -147,9 +147,9 @@ test("election replay: omits its explanations if the Raft core cannot reproduce 
   real.kill(leader);
   real.settle();
   const agreed = lastWon(real.read());
-  // With leases, the core would wait for its timer, and refuse every pre-vote until then.
-  const withLeases = (line: string): string => line.replace('Reads":false', 'Reads":true');
-  const disputed = lastWon(real.read(real.running, withLeases));
+  // With plain elections, the core would wait for its timer, and send no pre-vote.
+  const withOtherRules = (line: string): string => line.replace('"trailingEntries":', '"plainElections":true,"trailingEntries":');
+  const disputed = lastWon(real.read(real.running, withOtherRules));
   const messagesOf = ({ steps }: Episode): string[] =>
     steps.flatMap(({ message }) => (message === null ? [] : JSON.stringify(message))).sort();
   assert.equal(disputed.title, agreed.title);

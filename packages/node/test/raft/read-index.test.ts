@@ -27,7 +27,7 @@ function echo(server: ServerUnderTest, round: number) {
   return appendReply({ term, prevLogIndex: lastLogIndex, matchIndex: lastLogIndex, round });
 }
 
-// Rules: 45
+// Rules: 45, 48
 test("ReadIndex: a read is confirmed only when a majority answers heartbeats that were sent after the read arrived (Diss. §6.4)", () => {
   const server = new ServerUnderTest({ voters: FIVE }).lead();
   // This answer is of a heartbeat that was sent before: it confirms nothing.

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { RecoveryPlan } from "@quorate/wire";
+import { type RecoveryPlan, refuseOldRelease } from "@quorate/wire";
+import { ConnectionError } from "@quorate/wire/net";
 import { initCluster } from "@quorate/wire/founding";
 import { applyRecovery, cancelRecovery, planRecovery } from "@quorate/wire/recovery";
 import type { SealedData } from "../../src/storage/directory/seal.ts";
@@ -81,16 +82,15 @@ recoveryTest(
   async ({ target }) => {
     const dial: typeof target.dialer.dial = (options) => {
       const dialing = target.dialer.dial(options);
-      dialing.connected.then(
-        ({ remoteHello }) => Object.assign(remoteHello, { capabilities: [] }),
-        () => null,
-      );
-      return dialing;
+      const connected = dialing.connected.then((connection) => {
+        connection.close();
+        const refusal = refuseOldRelease({ ...connection.remoteHello, softwareVersion: "0.7.0" });
+        assert.ok(refusal !== null);
+        throw new ConnectionError("helloRefused", options.address, { message: refusal.message, refusal });
+      });
+      return { ...dialing, connected };
     };
-    await assert.rejects(planRecovery({ ...target, dialer: { dial } }), {
-      code: "mismatch",
-      message: /cannot take part/u,
-    });
+    await assert.rejects(planRecovery({ ...target, dialer: { dial } }), { code: "denied" });
   },
 );
 

@@ -7,6 +7,7 @@ import { freePorts, type Tuple } from "@quorate/testkit/free-ports";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import type { NodeConfig } from "../../src/config/node-config.ts";
 import { parseNodeConfig } from "../../src/config/node-config.ts";
+import { BASE_LEVEL } from "../../src/kv/primitives/features.ts";
 import type { QuorateServer } from "../../src/server/server.ts";
 import { startServer } from "../../src/server/server.ts";
 import { clientHello } from "./raw-client.ts";
@@ -87,6 +88,8 @@ export async function leaderOf(servers: readonly QuorateServer[]): Promise<Quora
     const all = servers.map((server) => server.status());
     const [first] = all;
     const agree = all.every(({ leaderId }) => leaderId !== null && leaderId === first?.leaderId);
-    return agree ? servers[all.findIndex(({ role }) => role === "leader")] : undefined;
+    // A new cluster's leader takes writes once it has raised the data format.
+    const at = all.findIndex(({ role, format }) => role === "leader" && (format ?? 0) > BASE_LEVEL);
+    return agree ? servers[at] : undefined;
   });
 }

@@ -5,9 +5,9 @@ import { configurationOf } from "@quorate/wire";
 import { OriginProposer } from "../../src/membership/origin-proposer.ts";
 import { viewOf } from "../model/checkers/view-of.ts";
 
-type Answer = Pick<Hello, "incarnation" | "capabilities" | "origin">;
+type Answer = Pick<Hello, "incarnation">;
 
-const SUPPORTS_ORIGIN: Answer = { incarnation: "data", capabilities: ["origin"] };
+const CONNECTED: Answer = { incarnation: "data" };
 const VOTERS = configurationOf({ voters: ["n1", "n2"], learners: ["n3"] });
 const LEADER = viewOf({ role: "leader", configuration: VOTERS });
 
@@ -27,14 +27,10 @@ function mintedWith(answers: Readonly<Record<NodeId, Answer>>, view = LEADER): O
 }
 
 // Rules: 38
-test("cluster identity: the leader generates the cluster's unique id only once all members support the feature", () => {
+test("cluster identity: the leader generates the cluster's unique id only once all members are connected", () => {
   assert.deepEqual(mintedWith({}), []);
-  assert.deepEqual(mintedWith({ n2: SUPPORTS_ORIGIN }), []);
-  assert.deepEqual(
-    mintedWith({ n2: SUPPORTS_ORIGIN, n3: { ...SUPPORTS_ORIGIN, capabilities: [] } }),
-    [],
-  );
-  const [origin, ...more] = mintedWith({ n2: SUPPORTS_ORIGIN, n3: SUPPORTS_ORIGIN });
+  assert.deepEqual(mintedWith({ n2: CONNECTED }), []);
+  const [origin, ...more] = mintedWith({ n2: CONNECTED, n3: CONNECTED });
   assert.deepEqual(more, []);
   assert.equal(origin?.id, "000000ab".repeat(4));
   assert.deepEqual(
@@ -43,16 +39,8 @@ test("cluster identity: the leader generates the cluster's unique id only once a
   );
 });
 
-test("cluster identity: if any member remembers the cluster's unique id, the leader adopts it instead of creating one", () => {
-  const [origin] = mintedWith({
-    n2: SUPPORTS_ORIGIN,
-    n3: { ...SUPPORTS_ORIGIN, origin: "of old" },
-  });
-  assert.equal(origin?.id, "of old");
-});
-
 test("cluster identity: only a leader generates the cluster's unique id, and only if the cluster has none yet", () => {
-  const answers = { n2: SUPPORTS_ORIGIN, n3: SUPPORTS_ORIGIN };
+  const answers = { n2: CONNECTED, n3: CONNECTED };
   assert.deepEqual(mintedWith(answers, { ...LEADER, role: "follower" }), []);
   const configuration = { ...VOTERS, origin: { id: "o", founders: [] } };
   assert.deepEqual(mintedWith(answers, { ...LEADER, configuration }), []);

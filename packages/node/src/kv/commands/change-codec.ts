@@ -23,7 +23,7 @@ import { isValidKeySize, isValidValueSize } from "./kv-command.ts";
 import { decodeVersion3, prepareVersion3, writeVersion3 } from "./store-command-codec.ts";
 
 const IF_REVISION_BYTES = 8;
-export const LENGTH_BYTES = 4;
+const LENGTH_BYTES = 4;
 
 /** In versions 1 and 2 of the command encoding, the kind byte is the index in this list plus one. */
 const KINDS = ["put", "delete"] as const;
