@@ -4,6 +4,7 @@ import type { ClientReply, Compare, SessionOperation, Transaction } from "@quora
 import { decodeCommand, encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
+import { BASE_LEVEL } from "../../src/kv/primitives/features.ts";
 import { describeEntry } from "../../src/reports/entry-text.ts";
 import { describeMissingWrite } from "../../src/service/writes/missing-writes.ts";
 import { type WriteRequest, WriteRequests } from "../../src/service/writes/write-requests.ts";
@@ -20,7 +21,7 @@ class Leader {
   readonly #waiting: (() => void)[] = [];
   #index = 0;
 
-  constructor(level = 4) {
+  constructor(level: number = BASE_LEVEL) {
     const live = viewOf({ role: "leader", currentTerm: 1 });
     const node = testNode({
       store: this.store,
@@ -137,11 +138,14 @@ test("batched transactions: a retry gets the original reply, whether it is in th
   assert.deepEqual([leader.sizes, leader.store.revision], [[5, 2, 2], 2]);
 });
 
-test("batched transactions: transactions are not batched until every member supports batching them", () => {
-  const leader = new Leader(3);
-  const replies = leader.write([plainPut("a"), plainPut("b"), txn(create("a")), txn(create("c"))]);
-  assert.deepEqual(leader.sizes, [2, 1, 1]);
-  assert.deepEqual(replies.slice(2).map(summaryOf), ["false at 2", "true at 3"]);
+test("a leader logs no write until the store has the base level", () => {
+  const leader = new Leader(BASE_LEVEL - 1);
+  const replies = leader.write([plainPut("a"), txn(create("c"))]);
+  assert.deepEqual(leader.sizes, []);
+  assert.deepEqual(
+    replies.map((reply) => reply.type === "ErrorReply" && reply.code),
+    ["notReady", "notReady"],
+  );
 });
 
 const range = { key: bytes("a"), rangeEnd: bytes("z") };
