@@ -5,9 +5,8 @@
 export type * from "./format/operation.ts";
 export type * from "./format/verdict.ts";
 export { bytesOfHistory, historyBytes } from "./format/history-bytes.ts";
-export { HistoryError, type HistoryErrorCode } from "./format/field-reader.ts";
-export { formatOperation, HistoryWriter } from "./format/history-writer.ts";
+export { HistoryError } from "./format/field-reader.ts";
+export { HistoryWriter } from "./format/history-writer.ts";
 export { parseHistory } from "./format/parse-history.ts";
 export { checkHistory } from "./check-history.ts";
-export { describeOperation } from "./report/describe-operation.ts";
 export { formatVerdict } from "./report/format-verdict.ts";

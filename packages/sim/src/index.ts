@@ -10,7 +10,6 @@
  * - `checkers`: verify the invariants.
  * - `broken`: components with deliberate bugs (canaries), which the checkers must catch.
  */
-export { addKeys } from "./disk/add-keys.ts";
 export type { FailedSeed, FailureOrigin, SeedOutcome } from "./campaign/campaign.ts";
 export {
   Campaign,
@@ -18,15 +17,11 @@ export {
   EFFECTIVE_SEEDS_MIN,
   replayCommand,
 } from "./campaign/campaign.ts";
-export type { Canary } from "./broken/canaries.ts";
 export { blindSpots, CANARIES, CANARY } from "./broken/canaries.ts";
-export type { CoverageCounts, CoverageMark } from "@quorate/node/internal/model/checkers/coverage";
-export { Coverage, COVERAGE_MARKS } from "@quorate/node/internal/model/checkers/coverage";
+export type { CoverageMark } from "@quorate/node/internal/model/checkers/coverage";
+export { Coverage } from "@quorate/node/internal/model/checkers/coverage";
 export type { Invariant } from "@quorate/node/internal/model/checkers/invariant-violation";
-export {
-  INVARIANTS,
-  InvariantViolation,
-} from "@quorate/node/internal/model/checkers/invariant-violation";
+export { InvariantViolation } from "@quorate/node/internal/model/checkers/invariant-violation";
 export type { Dispensable, PlanOverrides, SizeName } from "./campaign/plan-overrides.ts";
 export {
   DISPENSABLE,
@@ -35,27 +30,17 @@ export {
   isStorageKind,
   SIZE_MINIMA,
 } from "./campaign/plan-overrides.ts";
-export type { Fabric, StorageKind } from "./campaign/simulation-plan.ts";
 export { SeededRandom } from "@quorate/wire/random";
 export type { NodeParts } from "./machine/node-settings.ts";
-export type { FailingRun, Shrunk, ShrinkOptions } from "./campaign/shrink.ts";
+export type { Shrunk } from "./campaign/shrink.ts";
 export { shrinkFailure } from "./campaign/shrink.ts";
-export { SimDisk } from "@quorate/node/internal/model/disk/sim-disk";
 export { SimProcess } from "./machine/sim-process.ts";
-export type { SimSnapshotStoreOptions } from "./disk/sim-snapshot-store.ts";
 export { SimSnapshotStore } from "./disk/sim-snapshot-store.ts";
 export { SimScheduler } from "./machine/sim-scheduler.ts";
-export type { CrashableStorage, DiskSpeed, SimStorageContext } from "./disk/sim-storage.ts";
 export { SimStorage } from "./disk/sim-storage.ts";
-export type {
-  SimulationFailure,
-  SimulationOptions,
-  SimulationResult,
-} from "./campaign/simulation.ts";
+export type { SimulationFailure } from "./campaign/simulation.ts";
 export { simulate } from "./campaign/simulation.ts";
 export { simulateLateVolumes } from "./founding/late-volume-run.ts";
 export { simulateCopies } from "./copies/copy-run.ts";
 export { makeSimulationFolder, removeOwnSimulationFolders } from "./disk/simulation-folder.ts";
-export type { StoreRequest } from "./requests/request-generator.ts";
 export { RequestGenerator } from "./requests/request-generator.ts";
-export type { StoreView } from "./requests/request-parts.ts";

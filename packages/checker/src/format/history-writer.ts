@@ -1,7 +1,7 @@
 import type { HistoryHeader, Operation } from "./operation.ts";
 
 /** Formats an operation as one line of a history, without the line feed. */
-export function formatOperation(operation: Operation): string {
+function formatOperation(operation: Operation): string {
   return JSON.stringify(operation);
 }
 

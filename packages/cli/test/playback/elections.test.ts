@@ -148,7 +148,8 @@ test("election replay: omits its explanations if the Raft core cannot reproduce 
   real.settle();
   const agreed = lastWon(real.read());
   // With plain elections, the core would wait for its timer, and send no pre-vote.
-  const withOtherRules = (line: string): string => line.replace('"trailingEntries":', '"plainElections":true,"trailingEntries":');
+  const withOtherRules = (line: string): string =>
+    line.replace('"trailingEntries":', '"plainElections":true,"trailingEntries":');
   const disputed = lastWon(real.read(real.running, withOtherRules));
   const messagesOf = ({ steps }: Episode): string[] =>
     steps.flatMap(({ message }) => (message === null ? [] : JSON.stringify(message))).sort();

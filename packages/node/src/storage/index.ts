@@ -3,7 +3,6 @@ export type { BootstrapOptions } from "./directory/bootstrap-directory.ts";
 export { bootstrapDirectory } from "./directory/bootstrap-directory.ts";
 export { isBootstrapped, requireNoOrphanedFiles } from "./directory/check-directory.ts";
 export { coveredError } from "./failures/directory-guard.ts";
-export type { LockHolder, LockState } from "./directory/directory-lock.ts";
 export { readLock } from "./directory/directory-lock.ts";
 export {
   contradictedError,
@@ -16,21 +15,10 @@ export type { DirectoryListener } from "./contracts/directory-listener.ts";
 export type { OpenStorageOptions } from "./open-storage.ts";
 export { openStorage, readOwner } from "./open-storage.ts";
 export { SNAPSHOTS_FOLDER } from "./contracts/schema.ts";
-export type { FileSnapshotStore } from "./snapshot/snapshot-store.ts";
 export { shortageOf } from "./failures/shortage.ts";
 export type { Shortage } from "./failures/shortage.ts";
 export { RESERVE_BYTES } from "./volume.ts";
 export type { Volume, VolumeSpace } from "./volume.ts";
 export type { SqliteStorage } from "./sqlite-storage.ts";
 export type { StorageErrorCode } from "./failures/storage-error.ts";
-export {
-  isOutOfSpace,
-  damaged,
-  STORAGE_ERROR_CODES,
-  StorageError,
-} from "./failures/storage-error.ts";
-export type {
-  DirectoryIdentity,
-  ExpectedIdentity,
-  PeerIdentity,
-} from "./contracts/thread-messages.ts";
+export { isOutOfSpace, damaged, StorageError } from "./failures/storage-error.ts";

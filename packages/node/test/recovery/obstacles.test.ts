@@ -86,7 +86,10 @@ recoveryTest(
         connection.close();
         const refusal = refuseOldRelease({ ...connection.remoteHello, softwareVersion: "0.7.0" });
         assert.ok(refusal !== null);
-        throw new ConnectionError("helloRefused", options.address, { message: refusal.message, refusal });
+        throw new ConnectionError("helloRefused", options.address, {
+          message: refusal.message,
+          refusal,
+        });
       });
       return { ...dialing, connected };
     };

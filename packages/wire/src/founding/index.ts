@@ -1,10 +1,4 @@
-export {
-  askNode,
-  type NodeCaller,
-  type NodeReply,
-  surveyNode,
-  type SurveyedNode,
-} from "./ask-node.ts";
+export { askNode, type NodeCaller, surveyNode, type SurveyedNode } from "./ask-node.ts";
 export { initCluster, type InitOptions, type InitResult } from "./init-cluster.ts";
 export { InitError } from "./init-error.ts";
 export { isRestoredFrom, originOf } from "./planned-origin.ts";

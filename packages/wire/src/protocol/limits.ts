@@ -24,12 +24,6 @@ export const VALUE_MAX_BYTES: number = LIMITS.valueBytes.value;
 /** Maximum data size of a log entry: the largest value, with room for keys and our own fields. */
 export const ENTRY_DATA_MAX_BYTES: number = LIMITS.entryBytes.value;
 
-/**
- * Maximum size of the entries in one AppendEntries. One entry always fits, and the limit is well
- * below the maximum frame size.
- */
-export const APPEND_ENTRIES_MAX_BYTES: number = 2 * 1024 * 1024;
-
 /** Maximum duration of an injected fault, in ms. */
 export const FAULTS_TTL_MAX_MS: number = LIMITS.faultTtlMs.value;
 

@@ -58,8 +58,3 @@ export function bytesOfText(text: string): Uint8Array | null {
   }
   return Buffer.concat(parts);
 }
-
-/** Whether some of the original bytes cannot be recovered. */
-export function isLossyText(text: string): boolean {
-  return bytesOfText(text) === null;
-}

@@ -1,7 +1,6 @@
 /** Pure functions that parse text from users and files, and escape untrusted text for display. */
-export { bytesOfText, isLossyText, LOST_CHARACTER, textOfBytes } from "./byte-text.ts";
+export { bytesOfText, LOST_CHARACTER, textOfBytes } from "./byte-text.ts";
 export { decodeFile, decodeLines, EncodingError } from "./decode-file.ts";
-export type { ByteNotation } from "./format-bytes.ts";
 export { formatBytes } from "./format-bytes.ts";
 export { expandHome } from "./home-path.ts";
 export { parseLenientJson } from "./lenient-json.ts";

@@ -3,7 +3,7 @@
  * reads them. This module does no I/O.
  */
 export { FROM_ELECTION, FROM_LATEST } from "./trace-starts.ts";
-export type { Cell, Cells, Row } from "./trace-rows.ts";
+export type { Cells, Row } from "./trace-rows.ts";
 export {
   blankBytes,
   contentOf,

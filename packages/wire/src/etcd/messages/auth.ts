@@ -5,7 +5,7 @@
 import { type Decoded, messageOf } from "../message.ts";
 import { ResponseHeader } from "./shared.ts";
 
-export const PermissionType = { READ: 0, WRITE: 1, READWRITE: 2 } as const;
+const PermissionType = { READ: 0, WRITE: 1, READWRITE: 2 } as const;
 
 export const AuthStatusResponse = messageOf("AuthStatusResponse", {
   header: [1, ResponseHeader],
@@ -26,10 +26,10 @@ export const AuthenticateResponse = messageOf("AuthenticateResponse", {
 });
 export type AuthenticateResponse = Decoded<typeof AuthenticateResponse>;
 
-export const UserAddOptions = messageOf("UserAddOptions", {
+const UserAddOptions = messageOf("UserAddOptions", {
   noPassword: [1, "bool"],
 });
-export type UserAddOptions = Decoded<typeof UserAddOptions>;
+type UserAddOptions = Decoded<typeof UserAddOptions>;
 
 export const UserAddRequest = messageOf("UserAddRequest", {
   name: [1, "string"],

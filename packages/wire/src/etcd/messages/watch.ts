@@ -17,10 +17,10 @@ export const WatchCreateRequest = messageOf("WatchCreateRequest", {
 });
 export type WatchCreateRequest = Decoded<typeof WatchCreateRequest>;
 
-export const WatchCancelRequest = messageOf("WatchCancelRequest", {
+const WatchCancelRequest = messageOf("WatchCancelRequest", {
   watchId: [1, "watchId"],
 });
-export type WatchCancelRequest = Decoded<typeof WatchCancelRequest>;
+type WatchCancelRequest = Decoded<typeof WatchCancelRequest>;
 
 export const WatchRequest = messageOf(
   "WatchRequest",
@@ -33,12 +33,12 @@ export const WatchRequest = messageOf(
 );
 export type WatchRequest = Decoded<typeof WatchRequest>;
 
-export const Event = messageOf("Event", {
+const Event = messageOf("Event", {
   type: [1, { values: EventType }],
   kv: [2, KeyValue],
   prevKv: [3, KeyValue],
 });
-export type Event = Decoded<typeof Event>;
+type Event = Decoded<typeof Event>;
 
 export const WatchResponse = messageOf("WatchResponse", {
   header: [1, ResponseHeader],
