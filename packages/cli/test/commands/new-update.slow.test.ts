@@ -154,7 +154,7 @@ test("quorate new --update: keeps a user-edited file of an earlier release, and 
     ["hosts", "quorate-x.service", "--data-dir /var/lib", "--data-dir /mnt", 0],
     ["hosts", "monitoring/prometheus.yml", "a.example:7081", "a.example:9100", 0],
     ["hosts", "monitoring/alerts.yml", "severity: warning", "severity: page", 0],
-    ["compose", "image/Dockerfile", "24-slim", "24-bookworm", 0],
+    ["compose", "image/Dockerfile", "-slim", "-bookworm", 0],
     ["compose", "compose.yaml", /user: ".*"/u, 'user: "77777:0"', 9],
     ["kubernetes", "kubernetes.yaml", "memory: 1Gi", "memory: 4Gi", 9],
     ["kubernetes", "kubernetes.yaml", '"secure"', '"log-level": "warn",\n      "secure"', 9],

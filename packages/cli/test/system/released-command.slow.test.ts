@@ -233,7 +233,7 @@ async function useReleasedTools(t: TestContext, programs: ReleasedPrograms): Pro
   });
   const exited = once(archiver, "exit");
   try {
-    await released("verify", "--duration", "2s", "--nemesis", "none");
+    await released("verify", "--duration", "2s");
     assert.match((await released("dash", "--once")).stdout, /n1[^]*n2[^]*n3/u);
     const { revision } = await cluster.client.txn({ success: [op.put("last", "1")] });
     await until("today's command to find the last write in the archive", async () => {
