@@ -50,6 +50,11 @@ export const DIFFERENCES = {
     "Leases",
     "A new leader does not reset the TTL of leases, but their clock [stops for outages](store.md#leases).",
   ],
+  // Unrelated keys share such a lease.
+  ttlLeaseIds: [
+    "Leases",
+    "Ids of 16 digits that begin with `771771` belong to [keys with `ttlMs`](../guides/recipes.md#keys-with-a-time-to-live). They cannot be granted, renewed or revoked.",
+  ],
   // The lock's key also contains a slash and the lease's id.
   lockNames: [
     "Locks",
