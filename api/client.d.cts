@@ -131,6 +131,7 @@ export {
   type RevertStep,
   type RevertSummary,
   type RevokeCertificateOptions,
+  type RevokeLeaseOptions,
   type RoleInfo,
   type SaveBackupOptions,
   type SecurityOptions,
@@ -277,59 +278,45 @@ interface Attempt {
 }
 declare class Auth {
   #private;
-  info<Strict extends true = any>(
-    options?: CallOptions<RequestOptions, Strict>,
-  ): Promise<AccessInfo>;
-  change<Strict extends true = any>(
+  info(options?: OrDefault<RequestOptions>): Promise<AccessInfo>;
+  change(
     changes: readonly AuthChange[],
-    options?: CallOptions<AuthChangeOptions, Strict>,
+    options?: OrDefault<AuthChangeOptions>,
   ): Promise<AuthChangeResult>;
-  addUser<Strict extends true = any>(
-    user: string,
-    options?: CallOptions<AddUserOptions, Strict>,
-  ): Promise<AuthChangeResult>;
-  deleteUser<Strict extends true = any>(
-    user: string,
-    options?: CallOptions<RequestOptions, Strict>,
-  ): Promise<AuthChangeResult>;
-  revokeCertificate<Strict extends true = any>(
+  addUser(user: string, options?: OrDefault<AddUserOptions>): Promise<AuthChangeResult>;
+  deleteUser(user: string, options?: OrDefault<RequestOptions>): Promise<AuthChangeResult>;
+  revokeCertificate(
     user: string,
     serial: string,
-    options?: CallOptions<RevokeCertificateOptions, Strict>,
+    options?: OrDefault<RevokeCertificateOptions>,
   ): Promise<AuthChangeResult>;
-  setPassword<Strict extends true = any>(
+  setPassword(
     user: string,
     password: string | null,
-    options?: CallOptions<RequestOptions, Strict>,
+    options?: OrDefault<RequestOptions>,
   ): Promise<AuthChangeResult>;
-  grantRole<Strict extends true = any>(
+  grantRole(
     user: string,
     role: string,
-    options?: CallOptions<RequestOptions, Strict>,
+    options?: OrDefault<RequestOptions>,
   ): Promise<AuthChangeResult>;
-  revokeRole<Strict extends true = any>(
+  revokeRole(
     user: string,
     role: string,
-    options?: CallOptions<RequestOptions, Strict>,
+    options?: OrDefault<RequestOptions>,
   ): Promise<AuthChangeResult>;
-  addRole<Strict extends true = any>(
-    role: string,
-    options?: CallOptions<RequestOptions, Strict>,
-  ): Promise<AuthChangeResult>;
-  deleteRole<Strict extends true = any>(
-    role: string,
-    options?: CallOptions<RequestOptions, Strict>,
-  ): Promise<AuthChangeResult>;
-  grantPermission<Strict extends true = any>(
+  addRole(role: string, options?: OrDefault<RequestOptions>): Promise<AuthChangeResult>;
+  deleteRole(role: string, options?: OrDefault<RequestOptions>): Promise<AuthChangeResult>;
+  grantPermission(
     role: string,
     type: PermissionType,
     keys: Keys,
-    options?: CallOptions<RequestOptions, Strict>,
+    options?: OrDefault<RequestOptions>,
   ): Promise<AuthChangeResult>;
-  revokePermission<Strict extends true = any>(
+  revokePermission(
     role: string,
     keys: Keys,
-    options?: CallOptions<RequestOptions, Strict>,
+    options?: OrDefault<RequestOptions>,
   ): Promise<AuthChangeResult>;
 }
 type AuthChange =
@@ -406,7 +393,6 @@ type CallArguments<Call, Options> =
       ? [input?: Input, options?: Options]
       : [input: Input, options?: Options]
     : never;
-export type CallOptions<Options, Strict> = Strict extends true ? Options : OrDefault<Options>;
 type CallResult<Call> = Call extends CallSignature ? Call["result"] : never;
 type CallsByName<Definition extends ApplicationTypes, Kind extends "commands" | "queries"> = {
   [Call in NonNullable<Definition["types"]>[Kind] as Call["name"]]: Call;
@@ -468,7 +454,7 @@ interface Codec<M> {
   readonly type: string;
   readonly code: number;
   readonly schema: Schema;
-  toFields(message: M, code: number, requestLevel?: number): unknown[];
+  toFields(message: M, code: number): unknown[];
   fromFields(fields: Fields): M;
 }
 interface CommandOptions {
@@ -554,10 +540,6 @@ interface Credentials {
 }
 type CredentialsFields = Omit<Credentials, "format" | "version">;
 type Decoder<Value> = (record: StoredRecord) => Value | Promise<Value>;
-export declare function defineApplication<State extends object>(
-  state: State,
-  options?: { readonly hashVersion?: number | undefined },
-): ApplicationDefinition<State>;
 export declare function defineStateMachine<State extends object>(
   state: State,
   options?: { readonly hashVersion?: number | undefined },
@@ -577,10 +559,7 @@ interface DeleteOperation extends KeyRange {
 interface DeleteOptions extends WriteOptions {
   readonly prevKv?: boolean;
 }
-declare function deleteRange<Strict extends true = any>(
-  keys: Keys,
-  options?: CallOptions<DeleteChoices, Strict>,
-): Step<DeleteAnswer>;
+declare function deleteRange(keys: Keys, options?: OrDefault<DeleteChoices>): Step<DeleteAnswer>;
 interface DeleteRangeOptions extends RequestOptions {
   readonly prevKv?: boolean;
 }
@@ -744,8 +723,60 @@ declare const ERROR_REASONS: readonly [
   "leaseDenied",
   "invalidTarget",
 ];
+declare const ERROR_REPLY: Message<
+  "ErrorReply",
+  { requestId: Field<number> } & {
+    code: Field<
+      | "behind"
+      | "changeInProgress"
+      | "compacted"
+      | "conditionFailed"
+      | "conflict"
+      | "duplicateKey"
+      | "faultsNotAllowed"
+      | "futureRevision"
+      | "invalid"
+      | "keyNotFound"
+      | "leadershipLost"
+      | "leaseExists"
+      | "leaseNotFound"
+      | "leaseTtlTooLarge"
+      | "noLeader"
+      | "notLeader"
+      | "notMember"
+      | "notReady"
+      | "notUpgraded"
+      | "overloaded"
+      | "permissionDenied"
+      | "proposalDropped"
+      | "quorumAtRisk"
+      | "roleExists"
+      | "roleNotFound"
+      | "sessionExpired"
+      | "stopping"
+      | "storageFull"
+      | "tooLarge"
+      | "tooManyOperations"
+      | "tooStale"
+      | "transferFailed"
+      | "transferring"
+      | "unauthenticated"
+      | "userExists"
+      | "userNotFound"
+    >;
+    outcome: Field<Outcome>;
+    message: Field<string>;
+    leaderId: Field<string | null>;
+    leaderAddress: Field<string | null>;
+    compactRevision: Optional<number | null>;
+    reason: Optional<
+      "invalidTarget" | "leaseDenied" | "leaseFull" | "storeQuota" | "tooManyLeases" | null
+    >;
+    user: Optional<string>;
+  }
+>;
 type ErrorReason = (typeof ERROR_REASONS)[number];
-interface ErrorReply extends Of<typeof REPLY> {}
+interface ErrorReply extends Of<typeof ERROR_REPLY> {}
 declare const EVENT: Structure<{
   sequence: Field<number>;
   kind: Field<
@@ -978,28 +1009,15 @@ interface JsonRecord<Value> {
 interface JsonUpdateOptions extends TransactOptions, Pick<PutOptions, "lease" | "ttlMs"> {}
 declare class JsonValues<Value, Input = Value> {
   #private;
-  get<Strict extends true = any>(
-    key: ByteSource,
-    options?: CallOptions<GetOptions, Strict>,
-  ): Promise<JsonGetResult<Value>>;
-  list<Strict extends true = any>(
-    keys: Keys,
-    options?: CallOptions<JsonListOptions, Strict>,
-  ): Promise<JsonListResult<Value>>;
-  put<Strict extends true = any>(
-    key: ByteSource,
-    value: Input,
-    options?: CallOptions<JsonPutOptions, Strict>,
-  ): Promise<PutResult>;
-  update<Strict extends true = any>(
+  get(key: ByteSource, options?: OrDefault<GetOptions>): Promise<JsonGetResult<Value>>;
+  list(keys: Keys, options?: OrDefault<JsonListOptions>): Promise<JsonListResult<Value>>;
+  put(key: ByteSource, value: Input, options?: OrDefault<JsonPutOptions>): Promise<PutResult>;
+  update(
     key: ByteSource,
     change: (current: Value | undefined) => Input | Promise<Input>,
-    options?: CallOptions<JsonUpdateOptions, Strict>,
+    options?: OrDefault<JsonUpdateOptions>,
   ): Promise<Value>;
-  watch<Strict extends true = any>(
-    keys: Keys,
-    options?: CallOptions<JsonWatchOptions, Strict>,
-  ): Watch<JsonChange<Value>>;
+  watch(keys: Keys, options?: OrDefault<JsonWatchOptions>): Watch<JsonChange<Value>>;
 }
 interface JsonWatchOptions extends WatchOptions, InvalidValueOptions {}
 interface KeyEvent {
@@ -1027,133 +1045,87 @@ declare class KeySpace {
   json<Value = unknown, Input = Value>(
     validator?: Validator<Value, Input>,
   ): JsonValues<Value, Input>;
-  get<Strict extends true = any>(
-    key: ByteSource,
-    options?: CallOptions<GetOptions, Strict>,
-  ): Promise<ValueResult>;
-  list<Strict extends true = any>(
-    keys: Keys,
-    options?: CallOptions<ListOptions, Strict>,
-  ): Promise<ListResult>;
-  range<Strict extends true = any>(
-    keys: Keys,
-    options?: CallOptions<RangeOptions, Strict>,
-  ): RecordStream;
-  history<Strict extends true = any>(
-    keys: Keys,
-    options?: CallOptions<HistoryOptions, Strict>,
-  ): HistoryStream;
-  revisionAt<Strict extends true = any>(
-    time: Date,
-    options?: CallOptions<RequestOptions, Strict>,
-  ): Promise<number>;
-  expiresInMs<Strict extends true = any>(
-    key: ByteSource,
-    options?: CallOptions<RequestOptions, Strict>,
-  ): Promise<number | null>;
-  put<Strict extends true = any>(
+  get(key: ByteSource, options?: OrDefault<GetOptions>): Promise<ValueResult>;
+  list(keys: Keys, options?: OrDefault<ListOptions>): Promise<ListResult>;
+  range(keys: Keys, options?: OrDefault<RangeOptions>): RecordStream;
+  history(keys: Keys, options?: OrDefault<HistoryOptions>): HistoryStream;
+  revisionAt(time: Date, options?: OrDefault<RequestOptions>): Promise<number>;
+  expiresInMs(key: ByteSource, options?: OrDefault<RequestOptions>): Promise<number | null>;
+  put(key: ByteSource, value: ByteSource, options?: OrDefault<PutOptions>): Promise<PutResult>;
+  putIfAbsent(
     key: ByteSource,
     value: ByteSource,
-    options?: CallOptions<PutOptions, Strict>,
-  ): Promise<PutResult>;
-  putIfAbsent<Strict extends true = any>(
-    key: ByteSource,
-    value: ByteSource,
-    options?: CallOptions<ConditionalPutOptions, Strict>,
+    options?: OrDefault<ConditionalPutOptions>,
   ): Promise<ConditionalPutResult>;
-  putIfUnchanged<Strict extends true = any>(
+  putIfUnchanged(
     key: ByteSource,
     value: ByteSource,
     since: UnchangedSince,
-    options?: CallOptions<ConditionalPutOptions, Strict>,
+    options?: OrDefault<ConditionalPutOptions>,
   ): Promise<ConditionalPutResult>;
-  delete<Strict extends true = any>(
-    key: ByteSource,
-    options?: CallOptions<DeleteOptions, Strict>,
-  ): Promise<DeleteResult>;
-  deleteRange<Strict extends true = any>(
-    keys: Keys,
-    options?: CallOptions<DeleteRangeOptions, Strict>,
-  ): Promise<DeleteRangeResult>;
-  txn<const Success extends Steps, const Failure extends Steps, Strict extends true = any>(
+  delete(key: ByteSource, options?: OrDefault<DeleteOptions>): Promise<DeleteResult>;
+  deleteRange(keys: Keys, options?: OrDefault<DeleteRangeOptions>): Promise<DeleteRangeResult>;
+  txn<const Success extends Steps, const Failure extends Steps>(
     transaction: Branches<Success, Failure>,
-    options?: CallOptions<RequestOptions, Strict>,
+    options?: OrDefault<RequestOptions>,
   ): Promise<TransactionResult<Success, Failure>>;
-  transact<Result, Strict extends true = any>(
+  transact<Result>(
     run: (tx: Tx) => Result | Promise<Result>,
-    options?: CallOptions<TransactOptions, Strict>,
+    options?: OrDefault<TransactOptions>,
   ): Promise<Result>;
   revert(keys: Keys, options: RevertOptions): Promise<RevertResult>;
-  grantLease<Strict extends true = any>(
-    ttlMs: number,
-    options?: CallOptions<GrantLeaseOptions, Strict>,
-  ): Promise<Lease>;
-  revokeLease<Strict extends true = any>(
+  grantLease(ttlMs: number, options?: OrDefault<GrantLeaseOptions>): Promise<Lease>;
+  revokeLease(lease: LeaseReference, options?: OrDefault<RevokeLeaseOptions>): Promise<void>;
+  keepLeaseAlive(
     lease: LeaseReference,
-    options?: CallOptions<RequestOptions, Strict>,
-  ): Promise<void>;
-  keepLeaseAlive<Strict extends true = any>(
-    lease: LeaseReference,
-    options?: CallOptions<RequestOptions, Strict>,
+    options?: OrDefault<RequestOptions>,
   ): Promise<number | null>;
-  timeToLive<Strict extends true = any>(
-    lease: LeaseReference,
-    options?: CallOptions<TimeToLiveOptions, Strict>,
-  ): Promise<TimeToLive>;
-  watch<Strict extends true = any>(keys: Keys, options?: CallOptions<WatchOptions, Strict>): Watch;
+  timeToLive(lease: LeaseReference, options?: OrDefault<TimeToLiveOptions>): Promise<TimeToLive>;
+  watch(keys: Keys, options?: OrDefault<WatchOptions>): Watch;
   mirror(
     keys: Keys,
     options?: OrDefault<MirrorOptions> & { readonly json?: never },
   ): Promise<Mirror>;
-  mirror<Value = unknown, Strict extends true = any>(
+  mirror<Value = unknown>(
     keys: Keys,
-    options: CallOptions<MirrorOptions<Value>, Strict>,
+    options: OrDefault<MirrorOptions<Value>>,
   ): Promise<Mirror<Value>>;
-  register<Strict extends true = any>(
+  register(
     service: string,
     value: ByteSource,
-    options?: CallOptions<RegisterOptions, Strict>,
+    options?: OrDefault<RegisterOptions>,
   ): Promise<Registration>;
   discover(
     service: string,
     options?: OrDefault<MirrorOptions> & { readonly json?: never },
   ): Promise<Discovery>;
-  discover<Value = unknown, Strict extends true = any>(
+  discover<Value = unknown>(
     service: string,
-    options: CallOptions<MirrorOptions<Value>, Strict>,
+    options: OrDefault<MirrorOptions<Value>>,
   ): Promise<Discovery<Value>>;
-  lock<Strict extends true = any>(
-    name: ByteSource,
-    options?: CallOptions<LockOptions, Strict>,
-  ): Promise<Lock>;
-  tryLock<Strict extends true = any>(
-    name: ByteSource,
-    options?: CallOptions<LockOptions, Strict>,
-  ): Promise<Lock | null>;
-  withLock<Result, Strict extends true = any>(
+  lock(name: ByteSource, options?: OrDefault<LockOptions>): Promise<Lock>;
+  tryLock(name: ByteSource, options?: OrDefault<LockOptions>): Promise<Lock | null>;
+  withLock<Result>(
     name: ByteSource,
     work: HeldWork<Result>,
-    options?: CallOptions<LockOptions, Strict>,
+    options?: OrDefault<LockOptions>,
   ): Promise<Result>;
   semaphore(name: ByteSource, limit: number): Semaphore;
-  campaign<Strict extends true = any>(
+  campaign(
     name: ByteSource,
     value: ByteSource,
-    options?: CallOptions<LockOptions, Strict>,
+    options?: OrDefault<LockOptions>,
   ): Promise<Leadership>;
-  lead<Strict extends true = any>(
+  lead(
     name: ByteSource,
     value: ByteSource,
     work: LeaderWork,
-    options?: CallOptions<LeadOptions, Strict>,
+    options?: OrDefault<LeadOptions>,
   ): Promise<void>;
-  leader<Strict extends true = any>(
+  leader(name: ByteSource, options?: OrDefault<RequestOptions>): Promise<StoredRecord | null>;
+  observe(
     name: ByteSource,
-    options?: CallOptions<RequestOptions, Strict>,
-  ): Promise<StoredRecord | null>;
-  observe<Strict extends true = any>(
-    name: ByteSource,
-    options?: CallOptions<Pick<WatchOptions, "signal" | "onDisconnect">, Strict>,
+    options?: OrDefault<Pick<WatchOptions, "signal" | "onDisconnect">>,
   ): AsyncIterableIterator<StoredRecord> & AsyncDisposable;
 }
 interface KeyValue {
@@ -1171,11 +1143,8 @@ interface Leadership extends AsyncDisposable {
   readonly key: Uint8Array;
   readonly token: number;
   readonly signal: AbortSignal;
-  proclaim<Strict extends true = any>(
-    value: ByteSource,
-    options?: CallOptions<RequestOptions, Strict>,
-  ): Promise<void>;
-  resign<Strict extends true = any>(options?: CallOptions<RequestOptions, Strict>): Promise<void>;
+  proclaim(value: ByteSource, options?: OrDefault<RequestOptions>): Promise<void>;
+  resign(options?: OrDefault<RequestOptions>): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
 }
 type LeaderWork = (leading: Leading) => unknown;
@@ -1189,10 +1158,8 @@ interface Lease extends AsyncDisposable {
   readonly id: LeaseId;
   readonly ttlMs: number;
   readonly signal: AbortSignal;
-  revoke<Strict extends true = any>(options?: CallOptions<RequestOptions, Strict>): Promise<void>;
-  timeToLive<Strict extends true = any>(
-    options?: CallOptions<TimeToLiveOptions, Strict>,
-  ): Promise<TimeToLive>;
+  revoke(options?: OrDefault<RequestOptions>): Promise<void>;
+  timeToLive(options?: OrDefault<TimeToLiveOptions>): Promise<TimeToLive>;
   [Symbol.asyncDispose](): Promise<void>;
 }
 type LeaseId = string;
@@ -1204,10 +1171,7 @@ declare const LINK_FAULT_FIELDS: {
   delayMs: Field<number>;
 };
 interface LinkFault extends ObjectOf<typeof LINK_FAULT_FIELDS> {}
-declare function list<Strict extends true = any>(
-  keys: Keys,
-  options?: CallOptions<SelectOptions, Strict>,
-): Step<ListAnswer>;
+declare function list(keys: Keys, options?: OrDefault<SelectOptions>): Step<ListAnswer>;
 interface ListAnswer {
   readonly kind: "range";
   readonly kvs: readonly StoredRecord[];
@@ -1226,11 +1190,12 @@ interface Lock extends AsyncDisposable {
   readonly key: Uint8Array;
   readonly token: number;
   readonly signal: AbortSignal;
-  release<Strict extends true = any>(options?: CallOptions<RequestOptions, Strict>): Promise<void>;
+  release(options?: OrDefault<RequestOptions>): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
 }
 interface LockOptions {
   readonly ttlMs?: number;
+  readonly graceMs?: number;
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal;
 }
@@ -1439,10 +1404,10 @@ type PermissionType = "read" | "write" | "readwrite";
 type Permit = Lock;
 declare const PLAINTEXT_CLIENT: Structure<{ name: Field<string>; address: Field<string> }>;
 interface PlaintextClient extends Of<typeof PLAINTEXT_CLIENT> {}
-declare function put<Strict extends true = any>(
+declare function put(
   key: ByteSource,
   value: ByteSource,
-  options?: CallOptions<PutChoices, Strict>,
+  options?: OrDefault<PutChoices>,
 ): Step<PutAnswer>;
 interface PutAnswer {
   readonly kind: "put";
@@ -1477,61 +1442,41 @@ interface QueryOptions extends GetOptions {
 export declare class QuorateClient extends KeySpace {
   #private;
   constructor(options?: OrDefault<QuorateClientOptions>, platform?: ClientPlatform);
-  constructor(options?: QuorateClientOptions, platform?: ClientPlatform);
   get endpoints(): readonly string[];
   application<
     Definition extends ApplicationTypes = ApplicationTypes,
   >(): ApplicationClient<Definition>;
   get auth(): Auth;
-  apply<Strict extends true = any>(
-    command: ByteSource,
-    options?: CallOptions<RequestOptions, Strict>,
-  ): Promise<Uint8Array>;
-  query<Strict extends true = any>(
-    query: ByteSource,
-    options?: CallOptions<QueryOptions, Strict>,
-  ): Promise<Uint8Array | null>;
-  compact<Strict extends true = any>(
-    revision: number,
-    options?: CallOptions<RequestOptions, Strict>,
-  ): Promise<CompactResult>;
+  apply(command: ByteSource, options?: OrDefault<RequestOptions>): Promise<Uint8Array>;
+  query(query: ByteSource, options?: OrDefault<QueryOptions>): Promise<Uint8Array | null>;
+  compact(revision: number, options?: OrDefault<RequestOptions>): Promise<CompactResult>;
   saveBackup(target: BackupTarget, options?: SaveBackupOptions): Promise<BackupSummary>;
-  leases<Strict extends true = any>(
-    options?: CallOptions<RequestOptions, Strict>,
-  ): Promise<readonly LeaseId[]>;
-  status<Strict extends true = any>(
-    endpoint: string,
-    options?: CallOptions<StatusOptions, Strict>,
-  ): Promise<NodeStatus>;
-  moveLeader<Strict extends true = any>(
+  leases(options?: OrDefault<RequestOptions>): Promise<readonly LeaseId[]>;
+  status(endpoint: string, options?: OrDefault<StatusOptions>): Promise<NodeStatus>;
+  moveLeader(
     target?: NodeId | null,
-    options?: CallOptions<RequestOptions, Strict>,
+    options?: OrDefault<RequestOptions>,
   ): Promise<MoveLeaderResult>;
-  finishUpgrade<Strict extends true = any>(
-    options?: CallOptions<FinishUpgradeOptions, Strict>,
-  ): Promise<FinishUpgradeResult>;
-  changeMembers<Strict extends true = any>(
+  finishUpgrade(options?: OrDefault<FinishUpgradeOptions>): Promise<FinishUpgradeResult>;
+  changeMembers(
     change: MembersChange,
-    options?: CallOptions<ChangeMembersOptions, Strict>,
+    options?: OrDefault<ChangeMembersOptions>,
   ): Promise<ChangeMembersResult>;
-  setFaults<Strict extends true = any>(
+  setFaults(
     endpoint: string,
     rules: readonly LinkFault[],
     ttlMs: number,
-    options?: CallOptions<RequestOptions, Strict>,
+    options?: OrDefault<RequestOptions>,
   ): Promise<number>;
-  inspect<Strict extends true = any>(
+  inspect(endpoint: string, options?: OrDefault<RequestOptions>): NodeInspector;
+  members(
     endpoint: string,
-    options?: CallOptions<RequestOptions, Strict>,
-  ): NodeInspector;
-  members<Strict extends true = any>(
-    endpoint: string,
-    options?: CallOptions<RequestOptions, Strict>,
+    options?: OrDefault<RequestOptions>,
   ): Promise<{ readonly configurationIndex: LogIndex; readonly members: readonly MemberStatus[] }>;
-  subscribe<Strict extends true = any>(
+  subscribe(
     endpoint: string,
     handlers: SubscriptionHandlers,
-    options?: CallOptions<SubscribeOptions, Strict>,
+    options?: OrDefault<SubscribeOptions>,
   ): Subscription;
   close(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
@@ -1630,58 +1575,6 @@ type RegistrationState = "registered" | "registering" | "superseded" | "closed";
 type RemoteCertificate =
   | { readonly identity: Identity; readonly chain: readonly Uint8Array[] }
   | { readonly identity: null; readonly failure: CertificateFailure; readonly detail: string };
-declare const REPLY: Message<
-  "ErrorReply",
-  { requestId: Field<number> } & {
-    code: Field<
-      | "behind"
-      | "changeInProgress"
-      | "compacted"
-      | "conditionFailed"
-      | "conflict"
-      | "duplicateKey"
-      | "faultsNotAllowed"
-      | "futureRevision"
-      | "invalid"
-      | "keyNotFound"
-      | "leadershipLost"
-      | "leaseExists"
-      | "leaseNotFound"
-      | "leaseTtlTooLarge"
-      | "noLeader"
-      | "notLeader"
-      | "notMember"
-      | "notReady"
-      | "notUpgraded"
-      | "overloaded"
-      | "permissionDenied"
-      | "proposalDropped"
-      | "quorumAtRisk"
-      | "roleExists"
-      | "roleNotFound"
-      | "sessionExpired"
-      | "stopping"
-      | "storageFull"
-      | "tooLarge"
-      | "tooManyOperations"
-      | "tooStale"
-      | "transferFailed"
-      | "transferring"
-      | "unauthenticated"
-      | "userExists"
-      | "userNotFound"
-    >;
-    outcome: Field<Outcome>;
-    message: Field<string>;
-    leaderId: Field<string | null>;
-    leaderAddress: Field<string | null>;
-    compactRevision: Optional<number | null>;
-    reason: Optional<
-      "invalidTarget" | "leaseDenied" | "leaseFull" | "storeQuota" | "tooManyLeases" | null
-    >;
-    user: Optional<string>;
-  }
->;
 type ReplyOf<D> = D extends { replies: infer Cs } ? Of<Cs[keyof Cs]> : never;
 interface RequestDefinition<Answerer, RequiredPermission, Request, Reply> extends RequestRules<
   Answerer,
@@ -1722,7 +1615,6 @@ interface RequestRules<Answerer = AnsweredBy, RequiredPermission = Permission> {
   readonly permission: RequiredPermission;
   readonly effect: "read" | "write";
   readonly reply?: "stream" | "large";
-  readonly capability?: string;
   readonly level?: number;
 }
 interface RequestStartMessage {
@@ -1777,6 +1669,9 @@ interface RevertSummary {
 interface RevokeCertificateOptions extends RequestOptions {
   readonly ownCa?: boolean;
 }
+interface RevokeLeaseOptions extends RequestOptions {
+  readonly force?: boolean;
+}
 declare const ROLE: Structure<{
   name: Field<string>;
   permissions: Field<readonly KeyPermission[]>;
@@ -1830,14 +1725,9 @@ interface SelectOptions extends RecordFilter {
 }
 interface Semaphore {
   readonly limit: number;
-  acquire<Strict extends true = any>(options?: CallOptions<LockOptions, Strict>): Promise<Permit>;
-  tryAcquire<Strict extends true = any>(
-    options?: CallOptions<LockOptions, Strict>,
-  ): Promise<Permit | null>;
-  withPermit<Result, Strict extends true = any>(
-    work: HeldWork<Result>,
-    options?: CallOptions<LockOptions, Strict>,
-  ): Promise<Result>;
+  acquire(options?: OrDefault<LockOptions>): Promise<Permit>;
+  tryAcquire(options?: OrDefault<LockOptions>): Promise<Permit | null>;
+  withPermit<Result>(work: HeldWork<Result>, options?: OrDefault<LockOptions>): Promise<Result>;
 }
 export declare function serializeCredentials(fields: CredentialsFields): string;
 interface ServerEvents {
@@ -2078,15 +1968,11 @@ interface Tx {
   readonly attempt: number;
   readonly signal: AbortSignal;
   get(key: ByteSource): Promise<{ readonly found: StoredRecord | null }>;
-  list<Strict extends true = any>(
+  list(
     keys: Keys,
-    options?: CallOptions<TxListOptions, Strict>,
+    options?: OrDefault<TxListOptions>,
   ): Promise<{ readonly kvs: readonly StoredRecord[] }>;
-  put<Strict extends true = any>(
-    key: ByteSource,
-    value: ByteSource,
-    options?: CallOptions<TxPutOptions, Strict>,
-  ): void;
+  put(key: ByteSource, value: ByteSource, options?: OrDefault<TxPutOptions>): void;
   delete(key: ByteSource): void;
 }
 interface TxListOptions {
