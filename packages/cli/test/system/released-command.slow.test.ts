@@ -239,7 +239,7 @@ async function useReleasedTools(t: TestContext, programs: ReleasedPrograms): Pro
     await until("today's command to find the last write in the archive", async () => {
       const args = ["snapshot", "status", archive, "-o", "json"];
       const { code, printed } = await run(TODAY, cluster.directory, args);
-      return code === 0 && printed.includes(`"revision": ${revision}`);
+      return code === 0 && printed.includes(`"revision": "${revision}"`);
     });
   } finally {
     archiver.kill("SIGKILL");

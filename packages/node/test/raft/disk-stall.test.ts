@@ -21,26 +21,17 @@ function tickWithAcks(server: ServerUnderTest, count: number): void {
   }
 }
 
-for (const [title, revision, ticks] of [
-  ["four election timeouts", null, STALL_TICKS],
-  ["one election timeout in a trace of 0.6", 4, TICKS.electionTicks],
-] as const) {
-  test(`Disk stall: when a disk write lasts ${title}, the server is marked as stalled (Diss. §10.2.1)`, () => {
-    const server = new ServerUnderTest();
-    if (revision !== null) {
-      const image = server.core.image();
-      server.core.load({ ...image, plain: Object.assign(image.plain, { revision }) });
-    }
-    server.tick(3);
-    server.receive("n2", appendEntries({ term: 1, entries: [entry(1, 1)] }));
-    server.tick(ticks - 1);
-    assert.equal(server.core.view().isStalled, false);
-    server.tick();
-    assert.equal(server.core.view().isStalled, true);
-    server.persist();
-    assert.equal(server.core.view().isStalled, false);
-  });
-}
+test("Disk stall: when a disk write lasts four election timeouts, the server is marked as stalled (Diss. §10.2.1)", () => {
+  const server = new ServerUnderTest();
+  server.tick(3);
+  server.receive("n2", appendEntries({ term: 1, entries: [entry(1, 1)] }));
+  server.tick(STALL_TICKS - 1);
+  assert.equal(server.core.view().isStalled, false);
+  server.tick();
+  assert.equal(server.core.view().isStalled, true);
+  server.persist();
+  assert.equal(server.core.view().isStalled, false);
+});
 
 test("Disk stall: consecutive writes that each finish just in time are not a stall", () => {
   const server = new ServerUnderTest();

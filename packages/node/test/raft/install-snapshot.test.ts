@@ -521,15 +521,9 @@ test("Leader: sends no snapshot to a removed server", () => {
 });
 
 test("the leader resumes replication without probing after a follower installs a snapshot", () => {
-  const states = [true, false].map((hasRevision) => {
-    const server = compactedLeader();
-    loseFollowerLog(server);
-    const image = server.core.image();
-    if (!hasRevision) Reflect.deleteProperty(image.plain, "revision");
-    server.core.load(image);
-    const { currentTerm: term } = server.core.view();
-    server.receive("n3", installReply({ term, lastIncludedIndex: 9 }));
-    return server.core.view().peers.find(({ id }) => id === "n3")?.state;
-  });
-  assert.deepEqual(states, ["replicate", "probe"]);
+  const server = compactedLeader();
+  loseFollowerLog(server);
+  const { currentTerm: term } = server.core.view();
+  server.receive("n3", installReply({ term, lastIncludedIndex: 9 }));
+  assert.equal(server.core.view().peers.find(({ id }) => id === "n3")?.state, "replicate");
 });

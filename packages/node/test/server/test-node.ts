@@ -5,7 +5,9 @@ import type { NodeConfig } from "../../src/config/settings.ts";
 import { withDefaults } from "../../src/config/settings.ts";
 import type { RaftDriver } from "../../src/driver/raft-driver.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
+import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
+import { BASE_LEVEL } from "../../src/kv/primitives/features.ts";
 import type { NodeDirectory } from "../../src/membership/replica.ts";
 import type { RaftView } from "../../src/raft/index.ts";
 import { RAFT_DEFAULTS, RaftCore } from "../../src/raft/index.ts";
@@ -121,4 +123,13 @@ export function followEvents(
     onEvents: () =>
       events.since(events.newestSequence - 1, 1).events.forEach((one) => onEvent(one)),
   });
+}
+
+/** A node whose store takes writes from entry 2 on. It begins no epoch, so each proposal is the test's. */
+export function writableTestNode(options: Parameters<typeof testNode>[0]): NodeAssembly {
+  const node = testNode(options);
+  const data = encodeCommand({ kind: "upgrade", level: BASE_LEVEL });
+  node.store.apply({ index: 1, term: 1, kind: "command", data });
+  node.proposer.beforeCommand = () => undefined;
+  return node;
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ClientReply, ClientRequest, WireMessage } from "@quorate/wire";
-import { clientHello, FRAGMENTS_CAPABILITY } from "@quorate/wire";
+import { CLIENT_REQUESTS, clientHello, FRAGMENTS_CAPABILITY, REQUEST_LEVEL } from "@quorate/wire";
 import type { Connection } from "@quorate/wire/net";
 import { listen } from "@quorate/wire/net";
 import { MemoryBudget } from "../../src/budget/memory-budget.ts";
@@ -101,8 +101,10 @@ test("forwarder: forwards nothing if another process has taken over the leader's
   assert.deepEqual([results, received], [["noLeader notApplied"], []]);
 });
 
-test("forwarder: a request that the leader does not support fails without affecting other requests", async () => {
-  const { network, received, results, forward } = await setUp({ capabilities: [] });
+test("forwarder: a request that the leader does not support fails without affecting other requests", async (t) => {
+  Object.assign(CLIENT_REQUESTS.LeaseKeepAlive, { level: REQUEST_LEVEL + 1 });
+  t.after(() => void Reflect.deleteProperty(CLIENT_REQUESTS.LeaseKeepAlive, "level"));
+  const { network, received, results, forward } = await setUp();
   forward(KEEP_ALIVE);
   forward(put());
   await network.run(50);

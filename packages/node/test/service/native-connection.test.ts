@@ -11,7 +11,7 @@ import { NativeConnection } from "../../src/api/native/native-connection.ts";
 import type { ProposalOutcome } from "../../src/driver/driver-outcomes.ts";
 import { silentLogger } from "../../src/reports/log.ts";
 import { systemClock } from "../../src/server/system-clock.ts";
-import { testNode } from "../server/test-node.ts";
+import { writableTestNode } from "../server/test-node.ts";
 import { viewOf } from "../model/checkers/view-of.ts";
 import { bytes, clientHello, RawClient } from "../server/raw-client.ts";
 
@@ -21,7 +21,7 @@ test("NativeConnection: stops reading requests while several large puts are stil
   const view = (): ReturnType<typeof viewOf> => viewOf({ role: "leader", currentTerm: 1 });
   const proposed: Done[] = [];
   let [inFlight, mostInFlight] = [0, 0];
-  const { router, service } = testNode({
+  const { router, service } = writableTestNode({
     clock: systemClock,
     view,
     driver: { propose: (_data, done) => void proposed.push(done) },

@@ -11,7 +11,7 @@ import { UNKNOWN_AGE_MS } from "../../src/driver/read-freshness.ts";
 import { ReadRequests } from "../../src/service/reads/read-requests.ts";
 import type { Refusal } from "../../src/service/refusal.ts";
 import { WriteRequests } from "../../src/service/writes/write-requests.ts";
-import { testNode } from "../server/test-node.ts";
+import { writableTestNode } from "../server/test-node.ts";
 import { peerOf, viewOf } from "../model/checkers/view-of.ts";
 import { SimClock } from "../server/sim-clock.ts";
 
@@ -35,11 +35,11 @@ class Node {
   readonly reads: ReadRequests;
   ageMs = 0;
   commitIndex = 0;
-  #index = 0;
+  #index = 1;
 
   constructor() {
     const live = viewOf({ role: "leader", currentTerm: 3 });
-    const node = testNode({
+    const node = writableTestNode({
       store: this.store,
       clock: this.clock,
       view: () => ({ ...live, commitIndex: this.commitIndex }),
@@ -190,7 +190,7 @@ test("describeMissingWrite: says which unapplied log entry could change the resu
     { index: 3, term: 1, kind: "command", data: put(2) },
   ];
   const driverAt = (lastApplied: number, view: Partial<RaftView> = {}) =>
-    testNode({
+    writableTestNode({
       view: () => viewOf({ commitIndex: lastApplied, lastLogIndex: 3, ...view }),
       driver: { lastApplied, entryAt: (index) => log[index - 1] ?? null },
     }).driver;
@@ -215,12 +215,15 @@ test("describeQuorum: counts the responsive voters before and after a membership
     view,
     "n1",
     ["n1", "n2"],
-    testNode().lag,
+    writableTestNode().lag,
   );
   assert.equal(faultToleranceAfter, 0);
   assert.match(
     summaryLines[0] ?? "",
     /2 of 3 voters respond \(not n3\), the quorum is 2; no further failure/u,
   );
-  assert.equal(describeQuorum(view, "n1", ["n1", "n3"], testNode().lag).faultToleranceAfter, -1);
+  assert.equal(
+    describeQuorum(view, "n1", ["n1", "n3"], writableTestNode().lag).faultToleranceAfter,
+    -1,
+  );
 });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ClientReply } from "@quorate/wire";
 import type { RequestRouter } from "../../src/service/request-router.ts";
-import { testNode } from "../server/test-node.ts";
+import { writableTestNode } from "../server/test-node.ts";
 import { contextOf } from "./context-of.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import type { ProposalOutcome } from "../../src/driver/driver-outcomes.ts";
@@ -11,7 +11,8 @@ import { viewOf } from "../model/checkers/view-of.ts";
 /** A leader whose proposals all end with `outcome`. */
 function routerOf(outcome: ProposalOutcome<KvResult>): RequestRouter {
   const view = viewOf({ role: "leader", currentTerm: 3 });
-  return testNode({ view: () => view, driver: { propose: (_data, done) => done(outcome) } }).router;
+  return writableTestNode({ view: () => view, driver: { propose: (_data, done) => done(outcome) } })
+    .router;
 }
 
 /** The reply to a put whose proposal ends with `outcome`. */

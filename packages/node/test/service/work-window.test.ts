@@ -33,9 +33,9 @@ class Leader {
   /** By the name of the request, in the order of their arrival. */
   readonly replies = new Map<string, ClientReply>();
 
-  constructor(maxTxnOps?: number, level: number = NEWEST_LEVEL) {
+  constructor(maxTxnOps?: number) {
     this.node = new StoreNode({ below: () => 0 }, maxTxnOps);
-    this.apply({ kind: "upgrade", level });
+    this.apply({ kind: "upgrade", level: NEWEST_LEVEL });
     this.apply({ kind: "openSession", ttlMs: 3_600_000, sessionId: SESSION.sessionId });
     this.load([put(keyAt("a", 0))]);
   }
@@ -188,21 +188,21 @@ test("transaction cost limit: a transaction that deletes a large range is within
 
 const LONG = unconditional(...times(200, (at) => put(keyAt("l", at))));
 
-test("max-txn-ops: a higher limit configured on the leader takes effect once every member is upgraded", () => {
+test("max-txn-ops: a higher limit configured on the leader takes effect", () => {
   const verdictAt = (leader: Leader, transaction = LONG): string | undefined => {
     leader.send("long", "10.0.0.1:1", transaction);
     leader.commit();
     return leader.verdictOf("long");
   };
   const refused = "tooManyOperations notApplied";
-  const leaders = [new Leader(), new Leader(199), new Leader(200, 6), new Leader(200)];
+  const leaders = [new Leader(), new Leader(199), new Leader(200)];
   assert.deepEqual(
     leaders.map((leader) => verdictAt(leader)),
-    [refused, refused, refused, "TxnReply"],
+    [refused, refused, "TxnReply"],
   );
-  // No list is long, but an older member cannot decode so many values.
+  // No list is long, but the default limit also bounds the number of values.
   const wide = nested(times(9000, (at) => put(keyAt("l", at))));
-  assert.equal(verdictAt(new Leader(200, 6), wide), refused);
+  assert.equal(verdictAt(new Leader(), wide), refused);
   assert.equal(verdictAt(new Leader(200), wide), "TxnReply");
 });
 

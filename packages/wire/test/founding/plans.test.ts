@@ -57,12 +57,6 @@ const CASES: readonly (readonly [string, typeof init, SurveyedNode[], RegExp])[]
     /^wait refused: each initial member needs auto-join/u,
   ],
   [
-    "a node of an older release",
-    restore,
-    [node("n1", { hello: { capabilities: [] } })],
-    /^fail unusable: n1 runs an older version/u,
-  ],
-  [
     "a node that still has the backed-up cluster's data",
     restore,
     [node("n1", { hello: { isEmpty: false, origin: "saved" } })],
