@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { scaled } from "@quorate/testkit/scale";
 import { TraceReplay } from "../../src/lab/replay/trace-replay.ts";
 import { simulateStory } from "../../src/lab/simulated-stories.ts";
-import type { RaftCore } from "../../src/raft/index.ts";
+import { CORE_REVISION, type RaftCore } from "../../src/raft/index.ts";
 import { simulate } from "../../../sim/src/index.ts";
 import { Cluster } from "../../src/model/stepped/cluster.ts";
 import { NodeTrace, type TraceLine } from "../../src/trace/node-trace.ts";
@@ -100,6 +100,16 @@ test("a node's recorded trace is bounded in size, and replaying it detects an al
     rows: line.rows.map((row) => (row[0] === "send" ? row.with(1, "n9") : row)),
   }));
   assert.match(verdictOf(changed).differs ?? "", /recorded .*"n9"/u);
+  const hasOtherRules = (from: string, to: string): boolean => {
+    const replay = new TraceReplay();
+    for (const line of lines) {
+      replay.replayPage(JSON.parse(JSON.stringify(line).replace(from, to)) as TraceLine);
+    }
+    return replay.hasOtherRules;
+  };
+  assert.equal(hasOtherRules("", ""), false);
+  assert.equal(hasOtherRules(`"revision":${CORE_REVISION}`, '"revision":5'), true);
+  assert.equal(hasOtherRules('"trailingEntries":', '"leaseReads":true,"trailingEntries":'), true);
 });
 
 test("a node refuses to start sending its debug trace if its Raft log has too many entries to send", () => {

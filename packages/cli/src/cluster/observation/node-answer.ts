@@ -96,14 +96,16 @@ export function classifyFailure(error: unknown): Exclude<NodeAnswer, { kind: "an
     case "overflow":
       return { kind: "unreachable", detail: "the connection was cut" };
     case "helloRefused":
-    case "protocol": {
-      const { refusal, tlsFailure, message } = connectionError;
-      // Only an upgrade helps a node of an unsupported release, so name that step.
-      const isOtherRelease = refusal?.code === "protocolVersion" && (tlsFailure ?? null) === null;
-      const step = isOtherRelease ? `; ${refusal.remedy}` : "";
-      return { kind: "unreachable", detail: (refusal?.message ?? message) + step };
-    }
+    case "protocol":
+      return { kind: "unreachable", detail: describeRefusal(connectionError) };
   }
+}
+
+function describeRefusal({ refusal, tlsFailure = null, message }: ConnectionError): string {
+  if (refusal === null) return message;
+  // Only an upgrade helps a node of an unsupported release, so name that step.
+  const isOtherRelease = refusal.code === "protocolVersion" && tlsFailure === null;
+  return isOtherRelease ? `${refusal.message}; ${refusal.remedy}` : refusal.message;
 }
 
 /**
