@@ -126,7 +126,7 @@ export function followEvents(
 }
 
 /** A node whose store takes writes from entry 2 on. It begins no epoch, so each proposal is the test's. */
-export function writableTestNode(options: Parameters<typeof testNode>[0]): NodeAssembly {
+export function writableTestNode(options?: Parameters<typeof testNode>[0]): NodeAssembly {
   const node = testNode(options);
   const data = encodeCommand({ kind: "upgrade", level: BASE_LEVEL });
   node.store.apply({ index: 1, term: 1, kind: "command", data });
