@@ -95,17 +95,21 @@ export class StoreQuota {
   }
 
   /**
-   * Rejects a write while the store is too far over its quota and compacted values are still
-   * waiting to be freed (`isSweepBehind`). Freeing them will make room, so the error code is
-   * `overloaded`, which clients retry.
+   * Whether the store is too far over its quota, and compacted values are still waiting to be freed
+   * (`isSweepBehind`).
    */
-  #checkUnfreedVersions(request: WriteRequest): Refusal | null {
+  get isFreeingRoom(): boolean {
     const ceilingBytes = this.#limits.maxBytes + overQuotaAllowanceBytes(this.#limits);
     const bytesOverCeiling = this.#store.usedBytes - ceilingBytes;
     if (bytesOverCeiling < 0 || bytesOverCeiling < (this.#backupRequests?.retainedBytes ?? 0)) {
-      return null;
+      return false;
     }
-    if (!this.#store.isSweepBehind || !growsStore(request)) return null;
+    return this.#store.isSweepBehind;
+  }
+
+  /** Freeing old values will make room, so the error code is `overloaded`, which clients retry. */
+  #checkUnfreedVersions(request: WriteRequest): Refusal | null {
+    if (!this.isFreeingRoom || !growsStore(request)) return null;
     const message =
       "the store is still freeing old values to make room: retry, or write more slowly";
     return { code: "overloaded", message };
