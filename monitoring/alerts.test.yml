@@ -503,3 +503,36 @@ tests:
             exp_annotations:
               summary: "No node of quorate reaches a majority of the voters"
               runbook: docs/guides/runbooks.md#quoratequorumlost
+
+  - interval: 1m
+    input_series:
+      - series: quorate_handler_failures_total{job="quorate",instance="a"}
+        values: 0x9 1x30
+    alert_rule_test:
+      - { alertname: QuorateHandlersFailing, eval_time: 9m }
+      - alertname: QuorateHandlersFailing
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: { job: quorate, severity: warning }
+            exp_annotations:
+              summary: "A handler of the state machine of quorate throws, or is stopped"
+              runbook: docs/guides/runbooks.md#quoratehandlersfailing
+      - { alertname: QuorateHandlersFailing, eval_time: 25m }
+
+  - interval: 1m
+    input_series:
+      - series: quorate_timers_postponed{job="quorate",instance="a"}
+        values: 1x2 0x6 1x9 0x19
+      - series: quorate_timers_overdue_seconds{job="quorate",instance="a"}
+        values: 5x29 90x9
+    alert_rule_test:
+      - { alertname: QuorateTimersLate, eval_time: 8m }
+      - alertname: QuorateTimersLate
+        eval_time: 17m
+        exp_alerts: &timersLate
+          - exp_labels: { job: quorate, severity: warning }
+            exp_annotations:
+              summary: "Timers of the state machine of quorate keep failing, or are overdue"
+              runbook: docs/guides/runbooks.md#quoratetimerslate
+      - { alertname: QuorateTimersLate, eval_time: 28m }
+      - { alertname: QuorateTimersLate, eval_time: 37m, exp_alerts: *timersLate }

@@ -252,6 +252,22 @@ groups:
           summary: "The leaders of {{ $labels.job }} keep losing writes that are in flight"
           runbook: docs/guides/runbooks.md#quorateproposalsfailing
 
+      # Refusals, bad arguments and a full state do not count.
+      - alert: QuorateHandlersFailing
+        expr: sum by (job) (increase(quorate_handler_failures_total[10m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "A handler of the state machine of {{ $labels.job }} throws, or is stopped"
+          runbook: docs/guides/runbooks.md#quoratehandlersfailing
+
+      - alert: QuorateTimersLate
+        expr: max by (job) (quorate_timers_postponed > 0 or quorate_timers_overdue_seconds > 60)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Timers of the state machine of {{ $labels.job }} keep failing, or are overdue"
+          runbook: docs/guides/runbooks.md#quoratetimerslate
+
       - alert: QuorateStoreNearlyFull
         expr: max by (job) (quorate_store_bytes / quorate_store_max_bytes) > 0.95
         for: 5m

@@ -22,7 +22,10 @@ export function applicationMessages(sessionOperation: fc.Arbitrary<SessionOperat
     ),
     ApplyReply: sometimesWith(
       message("ApplyReply", { requestId: integer, index: integer, term: integer, answer: bytes() }),
-      fc.constant({ coversCommands: true as const }),
+      fc.constantFrom(
+        { coversCommands: true as const },
+        { coversCommands: true as const, revision: 7 },
+      ),
     ),
     Query: message("Query", {
       requestId: integer,

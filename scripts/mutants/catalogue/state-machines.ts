@@ -28,6 +28,27 @@ export const STATE_MACHINE_MUTANTS: readonly Mutant[] = [
   },
   {
     ...SIMULATED,
+    name: "timer-runs-twice",
+    file: `${SOURCE}/handlers/handler-host.ts`,
+    find: "if (timerId !== null) scope?.removeTimer(timerId);",
+    replace: "if (timerId !== null && (terms?.index ?? 0) % 8 > 0) scope?.removeTimer(timerId);",
+  },
+  {
+    ...SIMULATED,
+    name: "failed-timer-is-dropped",
+    file: `${SOURCE}/handlers/handler-host.ts`,
+    find: 'if (status === "refused") scope.removeTimer(id);',
+    replace: "if (status !== null) scope.removeTimer(id);",
+  },
+  {
+    ...SIMULATED,
+    name: "key-without-its-effects",
+    file: `${SOURCE}/handlers/handler-host.ts`,
+    find: "thrown = error;\n        scope = null;",
+    replace: "thrown = error;",
+  },
+  {
+    ...SIMULATED,
     name: "running-draft-is-reused",
     file: `${SOURCE}/service/state-machine/state-copy.ts`,
     find: "(!isCommitted || this.#isBusy)",

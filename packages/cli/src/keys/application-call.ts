@@ -1,5 +1,5 @@
 import { inspect } from "node:util";
-import { readReplyStatus, readReplyValue } from "@quorate/wire";
+import { readReplyFailure, readReplyStatus, readReplyValue } from "@quorate/wire";
 import { visibleText } from "@quorate/wire/text";
 import type { CommandContext } from "../input/context.ts";
 import { jsonBytes, type JsonValue } from "../output/json.ts";
@@ -48,10 +48,14 @@ export async function printReply(
 }
 
 function readResult(reply: Uint8Array): unknown {
-  const [status, value] = [readReplyStatus(reply), readReplyValue(reply)];
-  if (status === "ok") return value;
-  const message = status === "refused" ? [...new Set(value as string[])].join(": ") : String(value);
-  throw new CommandError(status === "invalid" ? "usage" : "failed", visibleText(message));
+  const failure = readReplyFailure(reply);
+  if (failure !== null) {
+    const exitReason = failure.cause === "invalidCall" ? "usage" : "failed";
+    throw new CommandError(exitReason, visibleText(failure.message));
+  }
+  const value = readReplyValue(reply);
+  if (readReplyStatus(reply) === "ok") return value;
+  throw new CommandError("failed", visibleText([...new Set(value as string[])].join(": ")));
 }
 
 function toJson(result: unknown): string | undefined {

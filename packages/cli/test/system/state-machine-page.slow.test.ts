@@ -77,8 +77,8 @@ test("up --secure --app: the 'user add' command that 'up' suggests creates a use
 });
 
 test(`${PAGE}: the example tests pass`, async (t) => {
-  // The example for Vitest runs in scripts/compatibility.ts, and the next test has the two after it.
-  const [ledger = "", source = "", _vitest, _seats, _loop, migration = "", ...others] =
+  // The example for Vitest runs in scripts/compatibility.ts, and the next test has the three after it.
+  const [ledger = "", source = "", _vitest, _seats, _readers, _unit, migration = "", ...others] =
     programsOf(PAGE);
   assert.equal(
     ledger.trim(),
@@ -92,25 +92,49 @@ test(`${PAGE}: the example tests pass`, async (t) => {
   assert.deepEqual(await runApplication(t, migration, 0), [0, "", ""]);
 });
 
-test(`${PAGE}: a hold expires, also if the loop was waiting for a later one`, async (t) => {
-  const [seats = "", loop = ""] = programsOf(PAGE).slice(3);
-  const app = join(packageFolder(t), "seats.mts");
-  writeFileSync(app, seats);
-  const program = `${loop}
-    import assert from "node:assert/strict";
-    import { startCluster } from "quorate/node";
-    await using cluster = await startCluster({ size: 1, settings: { app: ${JSON.stringify(app)} } });
-    const [hall, stop] = [cluster.client.application(), new AbortController()];
-    const expiring = expireHolds(cluster.client, stop.signal);
-    await hall.apply("hold", { seat: "late", forMs: 3_600_000 });
-    for (const seat of ["a", "b"]) {
-      await hall.apply("hold", { seat, forMs: 100 });
-      await hall.query("free", seat, { waitMs: Infinity });
-    }
-    await assert.rejects(hall.apply("hold", { seat: "late", forMs: 1 }), { refusal: "held" });
-    stop.abort();
-    await expiring;`;
-  assert.deepEqual(await runApplication(t, program, 0), [0, "", ""]);
+test(`${PAGE}: a hold expires, on a cluster and in a test without one`, async (t) => {
+  const [seats = "", readers = "", unit = ""] = programsOf(PAGE).slice(3);
+  const path = join(REPOSITORY, "docs/examples/seats.ts");
+  assert.equal(
+    seats.trim(),
+    readFileSync(path, "utf8")
+      .replaceAll(/^\/.*\n/gmu, "")
+      .trim(),
+  );
+  for (const source of [readers, unit]) {
+    const program = source.replaceAll(
+      /"(?:\.\/)?docs\/examples\/seats.ts"/gu,
+      JSON.stringify(path),
+    );
+    assert.deepEqual(await runApplication(t, program, 0), [0, "", ""]);
+  }
+});
+
+test("on a secure cluster, a user's command writes keys, and status and the metrics show timers and failures", async (t) => {
+  const quorate = await LocalQuorate.prepare(t, 2);
+  const app = join(packageFolder(t), "app.mjs");
+  const source = `import { defineStateMachine } from "quorate/client";
+    export default defineStateMachine({}, { keyPrefixes: ["a/"] })
+      .command("bug", (state) => state.missing.field)
+      .command("ring", (_, __, { put }) => put("a/rung", ""))
+      .command("set", (_, __, { put, schedule }) => { put("a/set", ""); schedule("good", 0, "ring"); schedule("bad", 0, "bug"); });`;
+  writeFileSync(app, source);
+  const httpPort = quorate.basePort + 1;
+  await quorate.up("-n", "1", "--secure", "--app", app, "--http-listen", String(httpPort));
+  const file = join(quorate.stateHome, "ann.creds");
+  await quorate.succeed("user", "add", "ann", "--role", "application", "--out", file);
+  await quorate.succeed("--credentials", file, "apply", "set");
+  assert.match(await quorate.succeed("history", "a/set"), /ann/u);
+  await until("the good timer", async () => (await quorate.run(["get", "a/rung"])).code === 0);
+  await quorate.fail(1, "apply", "bug");
+  const { stderr } = await quorate.run(["status"]);
+  assert.match(stderr, /It has 1 timer[^]*1 of them failed[^]*handlers have failed \d+ times/u);
+  assert.match(await quorate.succeed("status", "-o", "json"), /"postponedTimers": ?"1"/u);
+  assert.match(await quorate.succeed("logs", "n1"), /timer .?"bad.?" is postponed/u);
+  const metrics = await (await fetch(`http://127.0.0.1:${httpPort}/metrics`)).text();
+  assert.match(metrics, /^quorate_requests_total\{type="Apply",code="handlerFailed"\} 1$/mu);
+  assert.match(metrics, /^quorate_timers_postponed 1$/mu);
+  assert.match(metrics, /^quorate_handler_failures_total [2-9]/mu);
 });
 
 test("up --app: the application keeps working through faults, restarts, a recovery and a restore", async (t) => {

@@ -3,7 +3,7 @@ import { invalidArgument } from "../arguments/invalid-argument.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
 import { errorMessage } from "../recipes/decoder.ts";
-import { RequestError } from "../runtime/request-error.ts";
+import { callFailureError, RequestError } from "../runtime/request-error.ts";
 import type { QueryOptions } from "../store/query.ts";
 import type { ApplicationTypes, CallSignature } from "./application-types.ts";
 import { RefusalError } from "./refusal-error.ts";
@@ -35,8 +35,8 @@ export type CallResult<Call> = Call extends CallSignature ? Call["result"] : nev
 
 /**
  * Calls the commands and queries of an application made with `defineStateMachine`. If a handler
- * throws a `RefusalError`, the call rejects with it. Bad input or any other failure of a handler
- * rejects with the code `invalid`.
+ * throws a `RefusalError`, the call rejects with it. Any other failure has the code `invalid`, and
+ * the `reason` `invalidCall`, `handlerFailed` or `stateFull`.
  */
 export interface ApplicationClient<Definition extends ApplicationTypes = ApplicationTypes> {
   /** Runs a command exactly once, even across failovers, and resolves with its result. */
@@ -82,7 +82,7 @@ function encodeCall(name: string, input: unknown): Uint8Array {
     return encodeTypedCall(name, input);
   } catch (cause) {
     const message = `the argument of ${name} is not valid: ${errorMessage(cause)}`;
-    throw new RequestError("invalid", "notApplied", { message, cause });
+    throw new RequestError("invalid", "notApplied", { message, cause, reason: "invalidCall" });
   }
 }
 
@@ -97,8 +97,9 @@ function decodeReply(reply: Uint8Array, outcomeIfUndecodable: RequestError["outc
     const message = "the cluster's application was not made with defineStateMachine";
     throw new RequestError("invalid", outcomeIfUndecodable, { message });
   }
+  const failure = callFailureError(reply);
+  if (failure !== null) throw failure;
   const value = readReplyValue(reply);
   if (status === "ok") return value;
-  if (status === "refused") throw new RefusalError(...(value as [string, string]));
-  throw new RequestError("invalid", "notApplied", { message: String(value) });
+  throw new RefusalError(...(value as [string, string]));
 }

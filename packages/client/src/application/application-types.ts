@@ -40,6 +40,40 @@ export interface HandlerContext {
   readonly timeMs: number;
 }
 
+/**
+ * What a command's handler can do besides changing the state. All of it takes effect with the
+ * command, or not at all. The functions may be destructured.
+ */
+export interface CommandHandlerContext<Commands = CallSignature> extends HandlerContext {
+  /** Sets a key that begins with one of the module's `keyPrefixes`. A handler cannot read keys. */
+  readonly put: (key: string | Uint8Array, value: string | Uint8Array) => void;
+  /** Deletes such a key, if it exists. */
+  readonly delete: (key: string | Uint8Array) => void;
+  /**
+   * Has the leader run a command once its clock has reached `atMs`: this command, or one that is
+   * declared before it. Replaces the timer with the same id.
+   */
+  readonly schedule: (id: string, atMs: number, ...call: ScheduledCall<Commands>) => void;
+  /** Removes a timer, and returns whether there was one. */
+  readonly cancel: (id: string) => boolean;
+}
+
+/** A command's name and argument. */
+export type ScheduledCall<Call> =
+  Call extends CallSignature<infer Name, infer Input>
+    ? undefined extends Input
+      ? [name: Name, input?: Input]
+      : [name: Name, input: Input]
+    : never;
+
+/** The options of `defineStateMachine`. */
+export interface StateMachineOptions {
+  /** Commands may write only keys that begin with one of these. Default: none. */
+  readonly keyPrefixes?: readonly string[] | undefined;
+  /** Matters only while a cluster moves over from `defineApplication`. */
+  readonly hashVersion?: number | undefined;
+}
+
 /** How a command is declared. */
 export interface CommandOptions {
   /**
@@ -83,13 +117,21 @@ export interface ApplicationDefinition<
   command<Name extends string, Value, Result, Input = Value>(
     name: Name,
     input: Validator<Value, Input>,
-    run: (state: State, input: Value, context: HandlerContext) => Result,
+    run: (
+      state: State,
+      input: Value,
+      context: CommandHandlerContext<Commands | CallSignature<Name, Input>>,
+    ) => Result,
     options?: CommandOptions,
   ): ApplicationDefinition<State, Commands | CallSignature<Name, Input, Result>, Queries>;
   /** Adds a command without an argument. */
   command<Name extends string, Result>(
     name: Name,
-    run: (state: State, input: undefined, context: HandlerContext) => Result,
+    run: (
+      state: State,
+      input: undefined,
+      context: CommandHandlerContext<Commands | CallSignature<Name, undefined>>,
+    ) => Result,
     options?: CommandOptions,
   ): ApplicationDefinition<State, Commands | CallSignature<Name, undefined, Result>, Queries>;
   /** Adds a query. `run` returns null or undefined while it has no answer. */

@@ -1,20 +1,23 @@
 import { types } from "node:util";
 import { dataKind, isCallName, isScalar, packData } from "@quorate/wire";
 import { type Validator, toValidateFunction } from "../recipes/decoder.ts";
-import type { ApplicationDefinition, CommandOptions } from "./application-types.ts";
+import type {
+  ApplicationDefinition,
+  CommandOptions,
+  StateMachineOptions,
+} from "./application-types.ts";
 import { type Declaration, DeclaredApplication, type Handler } from "./declared-application.ts";
 
 /**
  * Defines a typed state machine from its initial state, a plain object. Add commands and queries to
  * the result, and export it from the module that the `app` setting names. The leader runs each
  * command and logs what it did, so handlers may be edited, and may use the clock and randomness.
- * `hashVersion` matters only while a cluster moves over from `defineApplication`.
  *
  * @throws TypeError if the state cannot be saved to a snapshot and restored unchanged.
  */
 export function defineStateMachine<State extends object>(
   state: State,
-  options: { readonly hashVersion?: number | undefined } = {},
+  options: StateMachineOptions = {},
 ): ApplicationDefinition<State> {
   const initialState = packData(state);
   if (isScalar(state) || dataKind(state) !== "Object") {
@@ -23,6 +26,7 @@ export function defineStateMachine<State extends object>(
   const declaration = {
     initialState,
     hashVersion: options.hashVersion ?? 0,
+    keyPrefixes: readKeyPrefixes(options),
     command: new Map(),
     query: new Map(),
   };
@@ -56,6 +60,14 @@ function define(declaration: Declaration): unknown {
     command: (name: string, ...args: unknown[]) => add("command", name, args),
     query: (name: string, ...args: unknown[]) => add("query", name, args),
   });
+}
+
+function readKeyPrefixes({ keyPrefixes = [] }: StateMachineOptions): string[] {
+  const given: unknown = keyPrefixes;
+  if (Array.isArray(given) && given.every((one) => typeof one === "string" && one !== "")) {
+    return [...keyPrefixes];
+  }
+  throw new TypeError('keyPrefixes must list prefixes that are not empty, as in ["seats/"]');
 }
 
 function readAllowWhenFull(label: string, options: unknown = {}): boolean {

@@ -168,6 +168,7 @@ class Candidate implements ClientResource {
    */
   #isNonRetryable(error: unknown): boolean {
     if (!(error instanceof RequestError)) return true;
+    if (error.reason === "stateFull") return false;
     return NON_RETRYABLE_CODES.has(error.code) || (isDenied(error) && !this.#hasEnteredElection);
   }
 

@@ -4,6 +4,7 @@ import {
   type NodeId,
   type Outcome,
   QuorateError,
+  readReplyFailure,
   type RequestErrorCode,
 } from "@quorate/wire";
 import type { ConnectionError } from "@quorate/wire/net";
@@ -105,7 +106,12 @@ export class RequestError extends QuorateError {
   constructor(
     code: ClientErrorCode,
     outcome: Outcome,
-    details: { message: string; attempts?: readonly Attempt[]; cause?: unknown },
+    details: {
+      message: string;
+      attempts?: readonly Attempt[];
+      cause?: unknown;
+      reason?: ErrorReason;
+    },
   ) {
     super(
       visibleLines(details.message),
@@ -122,8 +128,19 @@ export class RequestError extends QuorateError {
     ]
       .filter((error) => error instanceof AnswerError || error instanceof RequestError)
       .find((error) => error.code === code);
-    if (errorWithSameCode?.reason !== undefined) this.reason = errorWithSameCode.reason;
+    const reason = details.reason ?? errorWithSameCode?.reason;
+    if (reason !== undefined) this.reason = reason;
   }
+}
+
+/** The error that a state machine's reply reports. Null for a result or a refusal. */
+export function callFailureError(reply: Uint8Array | null): RequestError | null {
+  const failure = reply === null ? null : readReplyFailure(reply);
+  if (failure === null) return null;
+  const { cause, message } = failure;
+  return cause === "notUpgraded"
+    ? new RequestError(cause, "notApplied", { message })
+    : new RequestError("invalid", "notApplied", { message, reason: cause });
 }
 
 export function historyChangedError(why: string, outcome: Outcome = "notApplied"): RequestError {

@@ -1,5 +1,6 @@
 import type { LeaseId, LogEntry, Principal, SessionOperation } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
+import { decodeKeyWrites } from "../handlers/key-writes.ts";
 import { WORK_BUDGET_PER_TURN } from "../ports/work.ts";
 import { checkAction } from "./state/authorize.ts";
 import type { Action } from "./access/required-permissions.ts";
@@ -22,7 +23,12 @@ import { hasFeature } from "./primitives/features.ts";
 import type { HostedApplication } from "./hosted-application.ts";
 import type { KvState } from "./state/kv-state.ts";
 import type { AppliedChange } from "./store-change.ts";
-import { applyClientChange, refusedChange, replyToDuplicate } from "./store-change.ts";
+import {
+  applyClientChange,
+  applyCommandWrites,
+  refusedChange,
+  replyToDuplicate,
+} from "./store-change.ts";
 import { countSteps } from "./transaction/transaction-check.ts";
 
 /** A command that writes to the store, or to the application (the user's own state machine). */
@@ -269,15 +275,15 @@ export class ClientCommands {
   }
 
   #applyToApplication(request: ApplicationChange): AppliedChange {
-    const { revision, sessions } = this.#state;
     const { index, term } = this.#entry;
     const answer =
       request.kind === "machine"
-        ? this.#application().applyEntry(request)
+        ? this.#applyMachineEntry(request)
         : this.#application().apply(request.command, {
             index,
             timeMs: request.proposedAtMs ?? 0,
           });
+    const { revision, sessions } = this.#state;
     if (answer !== null && request.session !== null) sessions.applicationReplies.add(index, answer);
     return {
       storedResult: { kind: "commandApplied", revision, at: { index, term } },
@@ -286,6 +292,17 @@ export class ClientCommands {
           ? { kind: "applicationAnswer", revision, answer: new Uint8Array(0), isMalformed: true }
           : { kind: "applicationAnswer", revision, answer },
     };
+  }
+
+  /** The module's authority covers the keys, and their history names the caller. */
+  #applyMachineEntry(entry: MachineEntry): Uint8Array {
+    const { reply, writes } = this.#application().applyEntry(entry);
+    if (writes === null) return reply;
+    this.#state.setWriteAuthor(this.#rights);
+    const keyWrites = [...decodeKeyWrites(writes)];
+    this.#state.versions.work += WORK_UNITS_PER_STEP * keyWrites.length;
+    applyCommandWrites(this.#state, keyWrites);
+    return reply;
   }
 
   #changeAccess({ changes, wallClockMs = 0 }: AccessCommand): KvResult {

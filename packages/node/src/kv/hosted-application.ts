@@ -11,7 +11,7 @@ import type { ApplicationErrorCode } from "./application-error.ts";
 import { ApplicationError } from "./application-error.ts";
 import type { AnyApplication, CommandContext, StreamingApplication } from "./application.ts";
 import type { ApplicationCommand, MachineEntry } from "./commands/kv-command.ts";
-import { LoggedMachine } from "./logged-machine.ts";
+import { type AppliedOutcome, LoggedMachine } from "./logged-machine.ts";
 
 const NEEDS_STATE_MACHINE =
   "the cluster runs a state machine from defineStateMachine: start this node with a module that uses it";
@@ -84,14 +84,16 @@ export class HostedApplication {
     throw (this.#failure ??= new ApplicationError("missing", NEEDS_STATE_MACHINE));
   }
 
-  /** Applies an entry that {@link accepts} has passed, and returns its reply. */
-  applyEntry(entry: MachineEntry): Uint8Array | null {
+  /** Applies an entry that {@link accepts} has passed. */
+  applyEntry(entry: MachineEntry): AppliedOutcome {
     const machine = this.machine as LoggedMachine;
     if (entry.step === "barrier") this.#changeCountAtBarrier = this.changeCount;
     if (entry.step === "barrier" || entry.step === "part") return machine.applyEntry(entry);
     this.#cachedHash = null;
     this.changeCount += 1;
-    return this.#costTracker.measureCommand(() => new Uint8Array(machine.applyEntry(entry)));
+    let outcome!: AppliedOutcome;
+    this.#costTracker.measureCommand(() => (outcome = machine.applyEntry(entry)).reply);
+    return outcome;
   }
 
   /**

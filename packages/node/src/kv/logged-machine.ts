@@ -1,7 +1,8 @@
 import { crc32 } from "node:zlib";
 import { packData, stateMachineCodeOf, unpackData } from "@quorate/wire";
 import type { HandlerRunner } from "../handlers/handler-runner.ts";
-import { decodeOutcome } from "../handlers/outcome.ts";
+import { MachineActivity } from "../handlers/machine-activity.ts";
+import { decodeOutcome, type Outcome } from "../handlers/outcome.ts";
 import { StateJournal } from "../handlers/state-journal.ts";
 import type {
   Application,
@@ -21,7 +22,10 @@ export type CallReplayer = Application & QueryHandler;
 const MAGIC = Buffer.from("\u00C1QSM1", "latin1");
 type SavedHeader = [version: number, checksum: number, imageBytes: number, effectsBytes: number];
 const CHUNK_BYTES = 256 * 1024;
-const NO_REPLY = new Uint8Array(0);
+const NO_OUTCOME: AppliedOutcome = { reply: new Uint8Array(0), writes: null };
+
+/** What is left of an outcome for the store to do. */
+export type AppliedOutcome = Omit<Outcome, "effects">;
 
 /**
  * A member's replica of a state machine from `defineStateMachine`. Once the log holds its state, it
@@ -32,6 +36,7 @@ export class LoggedMachine implements StreamingApplication, QueryHandler {
   readonly answersQueries = true;
   /** Set when a logged state replaces one from calls. The next snapshot makes those calls obsolete. */
   hasObsoleteCalls = false;
+  readonly activity: MachineActivity = new MachineActivity();
   readonly runner: HandlerRunner | null;
   readonly #replayer: CallReplayer | null;
   readonly #initial: StateJournal | null;
@@ -87,30 +92,30 @@ export class LoggedMachine implements StreamingApplication, QueryHandler {
     return step === "barrier" || (base === this.#version && offset === this.#partsBytes);
   }
 
-  /** The entry must be on its base. Returns an outcome's reply. */
-  applyEntry({ step, body }: MachineEntry): Uint8Array {
+  /** The entry must be on its base. */
+  applyEntry({ step, body }: MachineEntry): AppliedOutcome {
     if (step === "part") {
       this.#parts.push(new Uint8Array(body));
       this.#partsBytes += body.length;
-      return NO_REPLY;
+      return NO_OUTCOME;
     }
     const parts = this.#parts.splice(0);
     this.#partsBytes = 0;
-    if (step === "barrier") return NO_REPLY;
+    if (step === "barrier") return NO_OUTCOME;
     this.hasObsoleteCalls ||= this.dependsOnCalls;
     this.#version += 1;
     const whole = parts.length > 0 || step === "state" ? Buffer.concat([...parts, body]) : body;
     if (step === "state") {
       this.#checksum = crc32(whole);
       this.#setJournal(new StateJournal(whole));
-      return NO_REPLY;
+      return NO_OUTCOME;
     }
-    const { reply, effects } = decodeOutcome(whole);
+    const { reply, effects, writes } = decodeOutcome(whole);
     if (effects.length > 0) {
       this.#checksum = crc32(effects, this.#checksum);
       this.#journal?.append(effects);
     }
-    return reply;
+    return { reply: new Uint8Array(reply), writes };
   }
 
   apply(call: Uint8Array, context: CommandContext): Uint8Array {

@@ -121,6 +121,37 @@ const STORE_AND_DISK_METRICS: readonly StateMetric<MemberState>[] = [
   ],
 ];
 
+const STATE_MACHINE_METRICS: readonly StateMetric<MemberState>[] = [
+  [
+    "handler_failures_total",
+    "Commands, queries and timers whose handler threw or was stopped.",
+    (status) => status.stateMachineActivity?.handlerFailures,
+  ],
+  [
+    "timers",
+    "Timers that are set. Only on the leader.",
+    (status) => status.stateMachineActivity?.timers,
+  ],
+  [
+    "timers_postponed",
+    "Timers that have failed, and wait for another attempt. Only on the leader.",
+    (status) => status.stateMachineActivity?.postponedTimers,
+  ],
+  [
+    "timers_overdue_seconds",
+    "How long the oldest timer that has not run has been due. Only on the leader.",
+    (status) => {
+      const overdueMs = status.stateMachineActivity?.overdueMs ?? null;
+      return overdueMs === null ? null : overdueMs / 1000;
+    },
+  ],
+  [
+    "timer_failures_total",
+    "Attempts of timers that failed, whatever the cause.",
+    (status) => status.stateMachineActivity?.timerFailures,
+  ],
+];
+
 /**
  * The metrics that a node reports only once it is a cluster member. They are sizes and counts, and
  * never reveal a key or a user name.
@@ -128,6 +159,7 @@ const STORE_AND_DISK_METRICS: readonly StateMetric<MemberState>[] = [
 export const MEMBER_METRICS: readonly StateMetric<MemberState>[] = [
   ...RAFT_METRICS,
   ...STORE_AND_DISK_METRICS,
+  ...STATE_MACHINE_METRICS,
 ].map(([name, ...rest]) => [`quorate_${name}`, ...rest]);
 
 function reachableVoters({ members, peers, nodeId }: MemberState): number {

@@ -1,4 +1,4 @@
-import type { ClientRequest, RequestErrorCode } from "@quorate/wire";
+import type { ClientRequest, FailureCause, RequestErrorCode } from "@quorate/wire";
 import type { ConnectionError } from "@quorate/wire/net";
 import type { DriverObserver } from "../driver/driver-outcomes.ts";
 
@@ -7,7 +7,7 @@ import type { DriverObserver } from "../driver/driver-outcomes.ts";
  * request, such as one caused by malformed bytes or by the end of a stream.
  */
 export type MeteredType = ClientRequest["type"] | `etcd.${string}` | "none";
-export type MeteredCode = RequestErrorCode | "ok" | "cancelled";
+export type MeteredCode = RequestErrorCode | FailureCause | "ok" | "cancelled";
 
 /**
  * Receives a node's measurements, for its metrics. A node has a meter only if `http-listen` is set,

@@ -100,6 +100,7 @@ export function buildStatus(node: Dependencies, measured: Measurements): NodeSta
     stateHash: store.stateHash(),
     skippedHashVersion: skippedHashVersion(node, measured),
     stateMachineLog: store.stateMachineLog,
+    ...stateMachineActivityField(node),
     differsFrom: node.storeMonitor.hashMismatchLeaderId,
     storeBytes: bytesAgainstQuota(store, config.storeLimits),
     storeMaxBytes: config.storeLimits.maxBytes,
@@ -127,6 +128,13 @@ function skippedHashVersion(
   { applicationHash }: Measurements,
 ): number | null {
   return applicationHash === null ? store.applicationHashVersion : null;
+}
+
+function stateMachineActivityField({
+  store: { machine },
+  wallMs,
+}: Dependencies): Pick<NodeStatus, "stateMachineActivity"> {
+  return machine === null ? {} : { stateMachineActivity: machine.activity.report(wallMs()) };
 }
 
 function memberStatuses({ roster, handshakes }: Dependencies, view: RaftView): MemberStatus[] {

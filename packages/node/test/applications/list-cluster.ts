@@ -3,6 +3,7 @@ import {
   type ApplicationClient,
   defineStateMachine,
   type QuorateClient,
+  RefusalError,
 } from "@quorate/client/lib";
 import { Deployment, type DeploymentOptions } from "../../../sim/src/applications/deployment.ts";
 import { NODE_DEFAULTS } from "../../../sim/src/machine/node-settings.ts";
@@ -16,13 +17,34 @@ interface Module {
   readonly logsCalls?: boolean;
   /** `add` appends it to each item, so it shows which code has run. */
   readonly suffix?: string;
+  /** The command `ring` has a bug, or is missing. */
+  readonly ring?: "throws" | "missing";
   readonly loadMs?: number | "exits";
 }
 
 const DURATIONS_MS: Readonly<Record<string, number>> = { slow: 3000, endless: Infinity };
 
-function defineList({ suffix = "" }: Module) {
-  return defineStateMachine({ items: [] as string[] })
+/** One call of a context's function: its name, and its arguments. `throw` fails the command. */
+export type Act = [name: string, ...args: unknown[]];
+
+function defineList({ suffix = "", ring }: Module) {
+  return defineStateMachine({ items: [] as string[] }, { keyPrefixes: ["list/"] })
+    .command(ring === "missing" ? "rung" : "ring", String, ({ items }, item, { put, timeMs }) => {
+      if (ring === "throws") throw new Error("a bug");
+      if (item === "refused") throw new RefusalError("no");
+      put(`list/${item}`, String(timeMs));
+      return items.push(item);
+    })
+    .command(
+      "act",
+      (acts) => acts as Act[],
+      (_state, acts, context) =>
+        acts.map(([name, ...args]) => {
+          if (name === "throw") throw new Error("a bug");
+          if (name === "schedule") args[1] = context.timeMs + Number(args[1]);
+          return (Reflect.get(context, name) as (...all: unknown[]) => unknown)(...args);
+        }),
+    )
     .command("add", String, ({ items }, item) => items.push(item + suffix))
     .command("fill", Number, ({ items }, sizeBytes) => items.push("x".repeat(sizeBytes)))
     .command("claim", Number, ({ items }, sizeBytes) => items.push("x".repeat(sizeBytes)), {
@@ -96,6 +118,11 @@ export class ListCluster extends Deployment {
 
   apply(name: string, input?: unknown): Promise<unknown> {
     return this.#scene.until(this.list.apply(name, input), 31_000);
+  }
+
+  /** Runs these calls of the context in one command. A timer's time is relative to the command's. */
+  act(...acts: Act[]): Promise<unknown> {
+    return this.apply("act", acts);
   }
 
   async restart(hosts: readonly string[], module: Module = {}): Promise<void> {

@@ -153,6 +153,27 @@ test("state machine: a command whose handler outlasts the disk's space is refuse
   await cluster.assertItems(["first", "second"]);
 });
 
+test("state machine: lead() goes on after its job met a full state, and ends at a bug", async (scene) => {
+  const { client, list } = await start(scene, { storeLimits });
+  await scene.until(client.put("k", "x".repeat(storeLimits.maxBytes - 2000)));
+  await scene.until(client.put("filler", "x"));
+  const reasons: unknown[] = [];
+  const job = async (): Promise<void> => {
+    if (reasons.length > 0) await list.apply("act", [["throw"]]);
+    await client.put("filler", "x".repeat(4000));
+    try {
+      await list.apply("add", "more");
+    } finally {
+      await client.delete("filler");
+    }
+  };
+  const onError = (error: Error) => void reasons.push(Reflect.get(error, "reason"));
+  await assert.rejects(scene.until(client.lead("job", "a", job, { onError })), {
+    reason: "handlerFailed",
+  });
+  assert.deepEqual(reasons, ["stateFull"]);
+});
+
 test("state machine: a call in JSON is refused if an integer would be rounded", async (scene) => {
   const { client } = await start(scene);
   const statusOf = async (reply: Promise<Uint8Array | null>) =>

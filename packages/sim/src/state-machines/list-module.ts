@@ -7,6 +7,20 @@ import { loadSimMachine } from "./sim-handler-runner.ts";
 export interface ListState {
   items: string[];
   padding: string;
+  /** The ids of the items whose timer has yet to take effect. Each has a key under `WAITING_PREFIX`. */
+  waiting: Set<string>;
+  /** What a timer's handler has seen that must not happen. */
+  timerFault: string | null;
+}
+
+/** Holds the last item. */
+export const LAST_KEY = "list/last";
+export const WAITING_PREFIX = "list/waiting/";
+const TIMER_MAX_MS = 1500;
+
+interface Expire {
+  readonly id: string;
+  readonly atMs: number;
 }
 
 export interface Append {
@@ -28,7 +42,7 @@ const WAYS_TO_APPEND: readonly ((state: ListState, item: string) => unknown)[] =
 ];
 
 /**
- * A list that only grows. Each process gets other code for it: another handler, a schema that
+ * A list that only grows, and shows its end in a key. Some items get a timer. Each process gets other code for it: another handler, a schema that
  * rejects other calls, and a field of its own.
  */
 export function loadListModule(boot: BootContext): LoggedMachine {
@@ -39,9 +53,43 @@ export function loadListModule(boot: BootContext): LoggedMachine {
     if ((input as Append).id.endsWith(String(release % 30))) throw new Error("a reserved id");
     return input as Append;
   };
-  const create = defineStateMachine<ListState>({ items: [], padding: "", [`since${release}`]: 0 })
-    .command("append", validate, (state, { id, paddingBytes }) => {
-      append(state, `${id} ${release}.${random.below(2 ** 30)}`);
+  const initial = {
+    items: [],
+    padding: "",
+    waiting: new Set<string>(),
+    timerFault: null,
+    [`since${release}`]: 0,
+  };
+  const create = defineStateMachine<ListState>(initial, { keyPrefixes: ["list/"] })
+    .command(
+      "expire",
+      (input) => input as Expire,
+      (state, { id, atMs }, context) => {
+        if (!state.waiting.delete(id)) state.timerFault ??= `the timer of ${id} ran after its end`;
+        if (context.timeMs < atMs) state.timerFault ??= `the timer of ${id} ran early`;
+        context.delete(WAITING_PREFIX + id);
+        if (random.chance(0.1)) throw new Error("failed after a change");
+      },
+    )
+    .command("append", validate, (state, { id, paddingBytes }, context) => {
+      const item = `${id} ${release}.${random.below(2 ** 30)}`;
+      append(state, item);
+      context.put(LAST_KEY, item);
+      const [oldestId] = state.waiting;
+      if (oldestId !== undefined && random.chance(0.05)) {
+        if (!context.cancel(oldestId)) state.timerFault ??= `the timer of ${oldestId} is lost`;
+        state.waiting.delete(oldestId);
+        context.delete(WAITING_PREFIX + oldestId);
+      }
+      // Some get a new timer, and a few have theirs replaced.
+      for (const timerId of random.chance(0.3)
+        ? [id, ...state.waiting].slice(0, random.pick([1, 1, 1, 2]))
+        : []) {
+        const atMs = context.timeMs + random.below(TIMER_MAX_MS);
+        context.schedule(timerId, atMs, "expire", { id: timerId, atMs });
+        state.waiting.add(timerId);
+        context.put(WAITING_PREFIX + timerId, "");
+      }
       state.padding = id.padEnd(paddingBytes);
       if (random.chance(0.05)) throw new RefusalError("unlucky", "refused after a change");
       if (random.chance(0.05)) throw new Error("failed after a change");

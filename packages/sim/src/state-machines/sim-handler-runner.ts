@@ -68,7 +68,10 @@ class SimHandlerRunner implements HandlerRunner {
     const result = host.run(
       batch,
       (position) =>
-        isLoaded && spend(readCallName(calls[position] as Uint8Array), position, timeoutMs),
+        isLoaded &&
+        // Postponing a timer runs none of the module's code.
+        (batch.commands?.timers?.[position]?.hasEndedThread === true ||
+          spend(readCallName(calls[position] as Uint8Array), position, timeoutMs)),
     );
     if (calls.length === 0 && batch.image === null) world.coverage.add("copiesCaughtUp");
     this.#after(this.#idleAtMs[kind] - clock.nowMs(), () => done(interruption ?? result));

@@ -115,6 +115,9 @@ export const ERROR_REASONS = [
   "leaseFull",
   "leaseDenied",
   "invalidTarget",
+  "invalidCall",
+  "handlerFailed",
+  "stateFull",
 ] as const;
 
 /**

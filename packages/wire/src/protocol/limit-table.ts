@@ -356,6 +356,24 @@ export const commandResultBytes: Limit = {
   meaning: "the result of a command, which must fit into a frame",
   beyond: { native: "fails the command" },
 };
+export const commandKeys: Limit = {
+  value: 128,
+  unit: "keys",
+  meaning: "different keys that a command puts or deletes",
+  beyond: { native: "fails the command" },
+};
+export const commandKeyBytes: Limit = {
+  value: 1_048_576,
+  unit: "bytes",
+  meaning: "those keys and their values",
+  beyond: { native: "fails the command" },
+};
+export const timerIdLength: Limit = {
+  value: 1024,
+  unit: "characters",
+  meaning: "the id of a timer",
+  beyond: { native: "fails the command" },
+};
 
 /* ## Fault injection */
 

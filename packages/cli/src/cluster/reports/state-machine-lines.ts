@@ -1,9 +1,13 @@
-import { describeStateSize } from "@quorate/wire";
+import { describeStateSize, type NodeStatus } from "@quorate/wire";
 
 import type { Painter } from "../../output/colors.ts";
+import { formatDuration } from "../../shell/durations.ts";
 import type { Hints } from "../../shell/hints.ts";
 import { leaderStatus } from "../health/node-health.ts";
 import type { ClusterReport } from "../health/report-types.ts";
+
+/** Every timer is due for a moment before it runs. */
+const OVERDUE_MIN_MS = 1000;
 
 // A type, so that it is a JSON value.
 export type StateMachineReport = {
@@ -45,5 +49,33 @@ export function stateMachineLines(report: ClusterReport, paint: Painter, hints: 
   };
   const leader = leaderStatus(report);
   const size = leader === null ? null : describeStateSize(leader);
-  return [lines[machine.log], ...(size === null ? [] : [`Its state takes ${size}.`])];
+  return [
+    lines[machine.log],
+    ...(size === null ? [] : [`Its state takes ${size}.`]),
+    ...activityLines(leader, paint, hints),
+  ];
+}
+
+function activityLines(leader: NodeStatus | null, paint: Painter, hints: Hints): string[] {
+  if (leader?.stateMachineActivity === undefined) return [];
+  const { timers, postponedTimers, overdueMs, handlerFailures } = leader.stateMachineActivity;
+  const [mark, logs] = [paint("warning", "!"), hints.rewrite(`quorate logs ${leader.nodeId}`)];
+  const lines: string[] = [];
+  if (timers !== null && timers > 0) {
+    const overdue =
+      (overdueMs ?? 0) < OVERDUE_MIN_MS
+        ? "and none is overdue"
+        : `and the oldest has been due for ${formatDuration(overdueMs ?? 0)}`;
+    lines.push(`It has ${timers} ${timers === 1 ? "timer" : "timers"}, ${overdue}.`);
+  }
+  if ((postponedTimers ?? 0) > 0) {
+    lines.push(`${mark} ${postponedTimers} of them failed, and will run again. See ${logs}`);
+  }
+  if (handlerFailures > 0) {
+    const times = handlerFailures === 1 ? "once" : `${handlerFailures} times`;
+    lines.push(
+      `${mark} Its handlers have failed ${times} since ${leader.nodeId} started. See ${logs}`,
+    );
+  }
+  return lines;
 }

@@ -183,6 +183,18 @@ function quotaFields(status: NodeStatus): Record<string, JsonValue> {
     storeMaxBytes: jsonCount(status.storeMaxBytes ?? 0),
     stateMachineBytes: jsonCount(status.stateMachineBytes ?? null),
     stateMachineMaxBytes: jsonCount(status.stateMachineMaxBytes ?? null),
+    stateMachineActivity: activityFields(status),
+  };
+}
+
+function activityFields({ stateMachineActivity: activity }: NodeStatus): JsonValue {
+  if (activity === undefined) return null;
+  return {
+    handlerFailures: jsonCount(activity.handlerFailures),
+    timerFailures: jsonCount(activity.timerFailures),
+    timers: jsonCount(activity.timers),
+    postponedTimers: jsonCount(activity.postponedTimers),
+    overdueMs: activity.overdueMs,
   };
 }
 

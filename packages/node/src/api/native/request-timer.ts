@@ -1,4 +1,9 @@
-import type { ClientReply, ClientRequest, RequestId } from "@quorate/wire";
+import {
+  type ClientReply,
+  type ClientRequest,
+  readReplyFailure,
+  type RequestId,
+} from "@quorate/wire";
 import type { Clock } from "../../ports/clock.ts";
 import type { Meter, MeteredCode } from "../../reports/meter.ts";
 
@@ -23,7 +28,7 @@ export class RequestTimer {
   }
 
   replied(reply: ClientReply): void {
-    if (reply.type !== "ErrorReply") this.end(reply.requestId, "ok");
+    if (reply.type !== "ErrorReply") this.end(reply.requestId, codeOf(reply));
     else if (!this.end(reply.requestId, reply.code)) {
       this.#meter.onRequest("none", reply.code, null);
     }
@@ -45,4 +50,10 @@ export class RequestTimer {
   close(): void {
     for (const requestId of this.#pending.keys()) this.end(requestId, "cancelled");
   }
+}
+
+/** A state machine reports a failure inside a reply. Its refusal is an answer. */
+function codeOf(reply: ClientReply): MeteredCode {
+  const answer = reply.type === "ApplyReply" || reply.type === "QueryReply" ? reply.answer : null;
+  return (answer === null ? null : readReplyFailure(answer)?.cause) ?? "ok";
 }

@@ -1,5 +1,6 @@
 import type { Principal, SessionOperation } from "@quorate/wire";
 import type { ProposalOutcome } from "../../driver/driver-outcomes.ts";
+import type { TimerMark } from "../../handlers/handler-runner.ts";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
 import type { Refusal } from "../refusal.ts";
 
@@ -19,4 +20,6 @@ export interface Command extends Sender {
   readonly call: Uint8Array;
   /** Set once it has ended the handlers' thread, so that it does not run again. */
   failure?: Uint8Array;
+  /** Set for a timer, whose `call` is only the name of its command. */
+  readonly timer?: TimerMark;
 }

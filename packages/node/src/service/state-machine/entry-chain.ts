@@ -1,9 +1,12 @@
 import { SequenceMap, type SessionOperation, type Term } from "@quorate/wire";
 import type { ProposalOutcome } from "../../driver/driver-outcomes.ts";
+import { writesKeys } from "../../handlers/outcome.ts";
 import type { MachineEntry } from "../../kv/commands/kv-command.ts";
 import { type KvResult, STALE_DRAFT } from "../../kv/commands/kv-result.ts";
+import type { BackupRequests } from "../backup/backup-requests.ts";
 import type { ServiceDependencies } from "../member-parts.ts";
 import type { Refusal } from "../refusal.ts";
+import { StoreQuota } from "../writes/store-quota.ts";
 import type { WriteWindow } from "../writes/write-window.ts";
 import type { Sender } from "./command.ts";
 
@@ -11,6 +14,10 @@ const PART_BYTES = 256 * 1024;
 /** Other writes wait behind the entries in flight, so there are few. */
 const IN_FLIGHT_MAX_BYTES = 1024 * 1024;
 export const EMPTY: Uint8Array = new Uint8Array(0);
+
+export interface ChainDependencies extends ServiceDependencies {
+  readonly backups: BackupRequests;
+}
 
 interface Unsent {
   readonly entry: Omit<MachineEntry, "kind" | "offset">;
@@ -38,6 +45,7 @@ export class EntryChain {
   endedBy: Refusal | null = null;
   readonly #node: ServiceDependencies;
   readonly #window: WriteWindow;
+  readonly #quota: StoreQuota;
   readonly #onChange: () => void;
   readonly #unsent: Unsent[] = [];
   readonly #inFlight = new SequenceMap<Proposal>();
@@ -49,10 +57,11 @@ export class EntryChain {
   #nextBase = 0;
   #inFlightBytes = 0;
 
-  constructor(node: ServiceDependencies, window: WriteWindow, onChange: () => void) {
+  constructor(node: ChainDependencies, window: WriteWindow, onChange: () => void) {
     this.term = node.driver.live.currentTerm;
     this.#node = node;
     this.#window = window;
+    this.#quota = new StoreQuota(node.store, node.config.storeLimits, node.backups);
     this.#onChange = onChange;
     this.#propose(
       { kind: "machine", step: "barrier", base: 0, offset: 0, label: EMPTY, body: EMPTY },
@@ -91,6 +100,10 @@ export class EntryChain {
     }
     for (let next; (next = this.#unsent[0]) !== undefined;) {
       const { entry, sender, offset } = next;
+      // Like a put, a command that writes keys must not outpace the freeing of old values.
+      if (entry.step === "outcome" && writesKeys(entry.body) && this.#quota.isFreeingRoom) {
+        return false;
+      }
       const body = entry.body.subarray(offset, offset + PART_BYTES);
       if (!this.#admit(sender, body)) return false;
       next.offset += body.length;

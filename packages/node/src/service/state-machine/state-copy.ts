@@ -1,6 +1,11 @@
 import { readCallName } from "@quorate/wire";
 import { NO_EFFECTS } from "../../handlers/effects.ts";
-import type { Batch, BatchResult, CallKind } from "../../handlers/handler-runner.ts";
+import type {
+  Batch,
+  BatchResult,
+  CallKind,
+  HandlerFailure,
+} from "../../handlers/handler-runner.ts";
 import { decodeOutcome } from "../../handlers/outcome.ts";
 import type { StateJournal } from "../../handlers/state-journal.ts";
 import type { Timer } from "../../ports/clock.ts";
@@ -9,6 +14,8 @@ import type { ServiceDependencies } from "../member-parts.ts";
 /** Effects are cheaper to apply in batches, and an election takes about this long. */
 const CATCH_UP_MS = 50;
 const PAUSE_AFTER_FAILURE_MS = 30_000;
+/** A bad release can fail thousands of timers a second, each with the same stack. */
+const TIMER_WARNING_INTERVAL_MS = 10_000;
 
 /**
  * The decoded state in one of the handlers' threads. It follows the committed state in the
@@ -18,15 +25,18 @@ const PAUSE_AFTER_FAILURE_MS = 30_000;
 export class StateCopy {
   readonly #node: ServiceDependencies;
   readonly #kind: CallKind;
-  readonly #onIdle: () => void;
+  readonly #onIdle: (result: BatchResult) => void;
   #timer: Timer | null = null;
   #failedAtMs = -Infinity;
   #isBusy = false;
   #isDraft = false;
   #isStopped = false;
+  #wantsTimers = false;
+  #timerWarnedAtMs = -Infinity;
+  #unloggedTimerFailures = 0;
 
   /** @param onIdle Called whenever the thread has finished a batch. */
-  constructor(node: ServiceDependencies, kind: CallKind, onIdle: () => void) {
+  constructor(node: ServiceDependencies, kind: CallKind, onIdle: (result: BatchResult) => void) {
     this.#node = node;
     this.#kind = kind;
     this.#onIdle = onIdle;
@@ -38,19 +48,29 @@ export class StateCopy {
 
   /** Runs handlers on the current state, and logs those that fail. The copy must not be busy. */
   run(work: Pick<Batch, "calls" | "commands">, done: (result: BatchResult) => void): void {
-    const { store, clock, config } = this.#node;
+    const { store, clock, config, driver, wallMs } = this.#node;
     const [kind, timeoutMs] = [this.#kind, config.handlerTimeoutMs];
     const update = this.#isDraft ? undefined : this.#journal?.takeUpdate(kind);
     this.#isDraft = work.commands !== undefined;
     this.#isBusy = true;
-    const batch = { kind, image: null, effects: NO_EFFECTS, ...update, ...work, timeoutMs };
+    this.#wantsTimers = false;
+    const listing = kind === "command" && driver.live.role === "leader" && { timersAtMs: wallMs() };
+    const batch = {
+      kind,
+      image: null,
+      effects: NO_EFFECTS,
+      ...update,
+      ...work,
+      ...listing,
+      timeoutMs,
+    };
     // An embedded node catches the exceptions of its clock's callbacks, but not those of a thread's.
     store.machine?.runner?.run(batch, (result) =>
       clock.soon(() => {
         this.#isBusy = false;
-        this.#settle(work.calls, result);
+        this.#settle(work, result);
         done(result);
-        this.#onIdle();
+        this.#onIdle(result);
         this.catchUpSoon();
       }),
     );
@@ -60,6 +80,12 @@ export class StateCopy {
   endDraft(isCommitted: boolean): void {
     if (this.#isDraft && (!isCommitted || this.#isBusy)) this.#journal?.forget(this.#kind);
     this.#isDraft = false;
+    this.catchUpSoon();
+  }
+
+  /** A leader's batches list its timers, so this runs one even if the copy is current. */
+  listTimersSoon(): void {
+    this.#wantsTimers = true;
     this.catchUpSoon();
   }
 
@@ -84,28 +110,47 @@ export class StateCopy {
 
   get #shouldCatchUp(): boolean {
     if (this.#isBusy || this.#isDraft || this.#isStopped) return false;
-    return this.#journal?.hasUpdate(this.#kind) === true;
+    const journal = this.#journal;
+    return journal !== null && (this.#wantsTimers || journal.hasUpdate(this.#kind));
   }
 
-  #settle(calls: readonly Uint8Array[], result: BatchResult): void {
+  #settle({ calls, commands }: Pick<Batch, "calls" | "commands">, result: BatchResult): void {
     const { log, clock } = this.#node;
     const kind = this.#kind;
-    const warn = (name: string, cause: string): void =>
-      log.warn({ code: "handler" }, `the ${kind} ${name} failed: ${cause}`);
     if (result.kind === "ran") {
-      for (const { name, stack } of result.failures) warn(name, stack);
+      for (const failure of result.failures) this.#report(failure);
       if (kind === "query") return;
       for (const outcome of result.results) {
-        this.#journal?.skip(kind, decodeOutcome(outcome).effects);
+        if (outcome.length > 0) this.#journal?.skip(kind, decodeOutcome(outcome).effects);
       }
       return;
     }
     this.#journal?.forget(kind);
     if (result.kind === "stateLost") return;
     const call = calls[result.position];
-    if (call !== undefined) return warn(readCallName(call), result.reason);
+    if (call !== undefined) {
+      const timerId = commands?.timers?.[result.position]?.id ?? null;
+      const name = readCallName(call);
+      return this.#report({ name, cause: "handlerFailed", stack: result.reason, timerId });
+    }
     this.#failedAtMs = clock.nowMs();
     const text = `the state machine's state could not be loaded for the next ${kind}: ${result.reason}`;
     log.warn({ code: "application" }, text);
+  }
+
+  #report(failure: HandlerFailure): void {
+    const { store, log, clock } = this.#node;
+    const { name, stack, timerId } = failure;
+    store.machine?.activity.noteFailure(failure);
+    if (timerId === null) {
+      return log.warn({ code: "handler" }, `the ${this.#kind} ${name} failed: ${stack}`);
+    }
+    if (clock.nowMs() < this.#timerWarnedAtMs + TIMER_WARNING_INTERVAL_MS) {
+      this.#unloggedTimerFailures += 1;
+      return;
+    }
+    const text = `the timer ${JSON.stringify(timerId)} is postponed, because its command ${name} failed: ${stack}`;
+    log.warn({ code: "timer", unlogged: this.#unloggedTimerFailures }, text);
+    [this.#timerWarnedAtMs, this.#unloggedTimerFailures] = [clock.nowMs(), 0];
   }
 }

@@ -11,10 +11,13 @@ import type { Trial, Trials } from "./trial.ts";
 
 const MODULE = `
 import { defineStateMachine } from "${new URL("../../../../../dist/client.js", import.meta.url).href}";
-export default defineStateMachine({ text: "" })
+export default defineStateMachine({ text: "" }, { keyPrefixes: ["k"] })
   .command("fill", Number, (state, length) => { state.text = "x".repeat(length); })
   .command("echo", Number, (state, length) => { state.text = "x"; return "x".repeat(length); })
-  .command("take", (state) => { const { length } = state.text; state.text = ""; return length; });`;
+  .command("take", (state) => { const { length } = state.text; state.text = ""; return length; })
+  .command("keys", Number, (state, count, { put }) => { state.text = "x"; while (count-- > 0) put("k" + count, ""); })
+  .command("value", Number, (state, sizeBytes, { put }) => { state.text = "x"; put("k", "x".repeat(sizeBytes - 1)); })
+  .command("timer", Number, (state, length, { schedule }) => { state.text = "x"; schedule("x".repeat(length), 1e15, "take"); });`;
 
 export function writeTrialModule(t: TestContext): string {
   const path = join(temporaryFolder(t), "app.mjs");
@@ -44,7 +47,22 @@ async function measureOverhead(call: Call, name: string, limitBytes: number): Pr
   return overheadBytes;
 }
 
+/** The command takes the limited amount, and leaves one character in the state. */
+function commandTrial(name: string): Trial {
+  return async (amount, node) => {
+    const call = await connect(node);
+    return async () => {
+      const isAccepted = readReplyStatus(await call(name, amount)) === "ok";
+      assert.equal(readReplyValue(await call("take")), isAccepted ? 1 : 0);
+      return isAccepted ? ACCEPTED : "fails the command";
+    };
+  };
+}
+
 export const STATE_MACHINE_TRIALS: Trials = {
+  commandKeys: commandTrial("keys"),
+  commandKeyBytes: commandTrial("value"),
+  timerIdLength: commandTrial("timer"),
   commandEffectsBytes: async (amount, node) => {
     const call = await connect(node);
     const length = amount - (await measureOverhead(call, "fill", LIMITS.commandEffectsBytes.value));
@@ -54,13 +72,9 @@ export const STATE_MACHINE_TRIALS: Trials = {
       return isAccepted ? ACCEPTED : "fails the command";
     };
   },
-  commandResultBytes: async (amount, node) => {
-    const call = await connect(node);
-    const length = amount - (await measureOverhead(call, "echo", LIMITS.commandResultBytes.value));
-    return async () => {
-      const isAccepted = readReplyStatus(await call("echo", length)) === "ok";
-      assert.equal(readReplyValue(await call("take")), isAccepted ? 1 : 0);
-      return isAccepted ? ACCEPTED : "fails the command";
-    };
+  commandResultBytes: async (amount, node, client) => {
+    const limitBytes = LIMITS.commandResultBytes.value;
+    const overheadBytes = await measureOverhead(await connect(node), "echo", limitBytes);
+    return await commandTrial("echo")(amount - overheadBytes, node, client);
   },
 };

@@ -1,0 +1,141 @@
+import {
+  type BoundHandler,
+  isCallName,
+  LIMITS,
+  readReplyValue,
+  type StateMachineCode,
+} from "@quorate/wire";
+import type { CallTransaction } from "./call-transaction.ts";
+import type { LeanRoot } from "./effects.ts";
+import type { CommandTerms } from "./handler-runner.ts";
+import { KeyWrites } from "./key-writes.ts";
+import { ObstacleError } from "./obstacle-error.ts";
+import { type StoredTimer, TIMERS_AT } from "./timer-index.ts";
+
+const RETRY_MIN_MS = 1000;
+const RETRY_MAX_MS = 10 * 60 * 1000;
+/** Each attempt of an endless timer holds up all commands, so it starts at about a minute. */
+const DOUBLINGS_AFTER_ENDED_THREAD = 6;
+
+/** What one command does besides changing the state: it writes keys, and sets timers. */
+export class CommandScope {
+  /** Null until the command writes a key. */
+  writes: KeyWrites | null = null;
+  readonly changedTimerIds: string[] = [];
+  readonly #code: StateMachineCode;
+  readonly #transaction: CallTransaction;
+  readonly #root: unknown[];
+  readonly #terms: CommandTerms;
+
+  constructor(
+    code: StateMachineCode,
+    transaction: CallTransaction,
+    root: LeanRoot,
+    terms: CommandTerms,
+  ) {
+    this.#code = code;
+    this.#transaction = transaction;
+    this.#root = transaction.view(root) as unknown[];
+    this.#terms = terms;
+  }
+
+  /** Its functions need no `this`, so a handler may destructure it. */
+  createContext(): Parameters<BoundHandler>[1] {
+    const context = {
+      index: this.#terms.index,
+      timeMs: this.#terms.timeMs,
+      put: (key: unknown, value: unknown, options?: unknown): void => {
+        if (options !== undefined) {
+          throw new TypeError(
+            "put takes no options: to expire a key, schedule a command that deletes it",
+          );
+        }
+        this.#openWrites("put").put(key, value);
+      },
+      delete: (key: unknown): void => this.#openWrites("delete").delete(key),
+      schedule: (id: unknown, atMs: unknown, name: unknown, input?: unknown): void => {
+        this.#requireAvailable("schedule");
+        this.#setTimer(checkId(id), [checkTime(atMs), 0, ...this.#checkCall(name, input)]);
+      },
+      cancel: (id: unknown): boolean => {
+        this.#requireAvailable("cancel");
+        return this.removeTimer(checkId(id));
+      },
+    };
+    return context;
+  }
+
+  /**
+   * Call when the handler has returned. Charges what the keys add to the store, in the state's measure.
+   * @throws RangeError if they exceed a limit.
+   */
+  settleKeys(): void {
+    const { keyCosts } = this.#terms;
+    if (this.writes === null || keyCosts === undefined) return;
+    this.writes.checkLimits();
+    const addedBytes = this.writes.addedBytes(keyCosts.keyMinBytes);
+    this.#transaction.chargedBytes = Math.ceil(addedBytes / keyCosts.quotaFactor);
+  }
+
+  removeTimer(id: string): boolean {
+    this.changedTimerIds.push(id);
+    return this.#timers?.delete(id) ?? false;
+  }
+
+  /** A timer whose command has failed waits twice as long each time. */
+  postponeTimer(id: string, hasEndedThread: boolean): void {
+    const timer = this.#timers?.get(id) as StoredTimer;
+    const doublings = timer[1] + (hasEndedThread ? DOUBLINGS_AFTER_ENDED_THREAD : 0);
+    timer[0] = this.#terms.timeMs + Math.min(RETRY_MAX_MS, RETRY_MIN_MS * 2 ** doublings);
+    timer[1] += 1;
+    this.changedTimerIds.push(id);
+  }
+
+  get #timers(): Map<string, StoredTimer> | undefined {
+    return this.#root[TIMERS_AT] as Map<string, StoredTimer> | undefined;
+  }
+
+  #setTimer(id: string, timer: StoredTimer): void {
+    while (this.#root.length < TIMERS_AT) this.#root.push(false);
+    if (this.#root.length === TIMERS_AT) this.#root.push(new Map());
+    this.#timers?.set(id, timer);
+    this.changedTimerIds.push(id);
+  }
+
+  /** A mistake fails the command that makes it, instead of the timer much later. */
+  #checkCall(name: unknown, input: unknown): [name: string, input: Uint8Array] {
+    if (typeof name !== "string" || !isCallName(name)) {
+      throw new TypeError("schedule needs an id, a time and the name of a command");
+    }
+    const call = this.#transaction.encodeCall(name, input);
+    const errorReply = this.#code.run("command", call, () => null);
+    if (errorReply === null) return [name, new Uint8Array(call.subarray(name.length))];
+    throw new TypeError(`it cannot schedule that: ${String(readReplyValue(errorReply))}`);
+  }
+
+  #openWrites(name: string): KeyWrites {
+    this.#requireAvailable(name);
+    return (this.writes ??= new KeyWrites(this.#code.keyPrefixes ?? []));
+  }
+
+  #requireAvailable(name: string): void {
+    this.#transaction.beforeRead();
+    if (this.#terms.keyCosts !== undefined) return;
+    throw new ObstacleError(
+      "notUpgraded",
+      `${name} needs data format 13: upgrade all members, and run quorate finish-upgrade if the upgrade is held`,
+    );
+  }
+}
+
+function checkId(id: unknown): string {
+  const maxLength = LIMITS.timerIdLength.value;
+  if (typeof id === "string" && id.length <= maxLength) return id;
+  throw new TypeError(`a timer's id must be a string of up to ${maxLength} characters`);
+}
+
+/** Rounds up, because a timer must not be early. */
+function checkTime(atMs: unknown): number {
+  if (typeof atMs === "number" && Number.isFinite(atMs)) return Math.max(0, Math.ceil(atMs));
+  throw new TypeError("a timer's time must be a number of ms since 1970, as in timeMs + 60_000");
+}

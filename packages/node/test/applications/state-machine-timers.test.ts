@@ -1,0 +1,148 @@
+/* A state machine's timers. */
+import assert from "node:assert/strict";
+import type { DeploymentOptions } from "../../../sim/src/applications/deployment.ts";
+import { DEFAULT_STORE_LIMITS, MACHINE_QUOTA_FACTOR } from "../../src/kv/state/store-limits.ts";
+import { type Act, ListCluster } from "./list-cluster.ts";
+import { type Scene, test } from "./scene.ts";
+
+async function start(scene: Scene, options?: Partial<DeploymentOptions>): Promise<ListCluster> {
+  const cluster = new ListCluster(scene, options);
+  await scene.start(cluster);
+  return cluster;
+}
+
+const ring = (id: string, afterMs: number): Act => ["schedule", id, afterMs, "ring", id];
+const activityOf = (cluster: ListCluster) => cluster.leader?.status()?.stateMachineActivity;
+
+test("timers: they run in order, at their time, unless they are replaced or cancelled", async (scene) => {
+  const cluster = await start(scene);
+  await cluster.act(ring("b", 2000), ring("a", 1000), ring("moved", 500), ring("gone", 500));
+  const results = await cluster.act(ring("moved", 3000), ["cancel", "gone"], ["cancel", "none"]);
+  assert.deepEqual(results, [undefined, true, false]);
+  await scene.runFor(900);
+  await cluster.assertItems([]);
+  assert.equal(activityOf(cluster)?.timers, 3);
+  await scene.runFor(2200);
+  await cluster.assertItems(["a", "b", "moved"]);
+  assert.equal(activityOf(cluster)?.timers, 0);
+});
+
+test("timers: one that is cancelled while it is queued does not run", async (scene) => {
+  const cluster = await start(scene);
+  await cluster.act(ring("a", 1000));
+  await scene.until(
+    Promise.all([cluster.list.apply("slow"), cluster.list.apply("act", [["cancel", "a"]])]),
+  );
+  await cluster.act(ring("b", 0));
+  await scene.runFor(1000);
+  await cluster.assertItems(["slow", "b"]);
+});
+
+test("timers: a cluster that only waits writes nothing, and a timer outlives its leader, a snapshot and an outage", async (scene) => {
+  const cluster = await start(scene);
+  await cluster.act(ring("a", 60_000), ring("b", 90_000));
+  await scene.until(cluster.client.close());
+  await scene.runFor(10_000);
+  const lastIndex = cluster.leader?.disk.lastIndex;
+  await scene.runFor(30_000);
+  assert.equal(cluster.leader?.disk.lastIndex, lastIndex);
+  for (const server of cluster.servers) server.servingNode?.assembly.driver.takeSnapshot();
+  await scene.runFor(1000);
+  const changed: string[] = [];
+  cluster.onChange = ({ kv }) => void changed.push(Buffer.from(kv.key).toString());
+  cluster.leader?.crash();
+  await scene.runFor(25_000);
+  assert.deepEqual(changed, ["list/a"]);
+  cluster.stop(false);
+  await scene.runFor(60_000);
+  cluster.start();
+  await scene.runFor(5000);
+  assert.deepEqual(changed, ["list/a", "list/b"]);
+});
+
+test("timers: a mistake in schedule fails the command that made it", async (scene) => {
+  const cluster = await start(scene);
+  const mistakes: [Act, RegExp][] = [
+    [["schedule", "t", 0, "rnig"], /unknown command "rnig"/u],
+    [["schedule", "t", 0, "drop", 1], /argument of drop is not valid/u],
+    [["schedule", "t", 0], /name of a command/u],
+    [["schedule", "t", Number.NaN, "drop"], /number of ms/u],
+    [["schedule", 1, 0, "drop"], /must be a string/u],
+  ];
+  for (const [mistake, message] of mistakes) {
+    await assert.rejects(cluster.act(ring("a", 0), mistake), { reason: "handlerFailed", message });
+  }
+  assert.equal(activityOf(cluster)?.timers, 0);
+});
+
+test("timers: a refusal ends a timer", async (scene) => {
+  const cluster = await start(scene);
+  await cluster.act(ring("refused", 0));
+  await scene.runFor(5000);
+  assert.partialDeepStrictEqual(activityOf(cluster), {
+    timers: 0,
+    timerFailures: 0,
+    handlerFailures: 0,
+  });
+});
+
+for (const fault of ["throws", "missing"] as const) {
+  test(`timers: under a release whose command ${fault === "throws" ? "throws" : "is missing"}, they are postponed, and run once after the repair`, async (scene) => {
+    const cluster = await start(scene);
+    await cluster.act(ring("a", 5000));
+    await cluster.restart(cluster.hosts, { ring: fault });
+    // It runs after 5 s, and again 1, 3, 7 and 15 s later.
+    await scene.runFor(25_000);
+    assert.deepEqual(activityOf(cluster), {
+      timers: 1,
+      postponedTimers: 1,
+      overdueMs: 0,
+      timerFailures: 5,
+      handlerFailures: fault === "throws" ? 5 : 0,
+    });
+    await cluster.restart(cluster.hosts);
+    assert.equal(activityOf(cluster)?.postponedTimers, 1);
+    await scene.runFor(15_000);
+    await cluster.assertItems(["a"]);
+    assert.partialDeepStrictEqual(activityOf(cluster), { timers: 0, postponedTimers: 0 });
+  });
+}
+
+test("timers: a full state postpones a timer that would grow it", async (scene) => {
+  const storeLimits = { ...DEFAULT_STORE_LIMITS, maxBytes: MACHINE_QUOTA_FACTOR * 40_000 };
+  const cluster = await start(scene, { storeLimits });
+  await cluster.act(["schedule", "t", 1000, "fill", 500]);
+  await scene.until(cluster.client.put("k", "x".repeat(storeLimits.maxBytes)));
+  await scene.runFor(3000);
+  assert.partialDeepStrictEqual(activityOf(cluster), { postponedTimers: 1, handlerFailures: 0 });
+  await scene.until(cluster.client.delete("k"));
+  await scene.runFor(5000);
+  await cluster.assertItems([500]);
+});
+
+test("timers: an endless timer shows as overdue, is postponed, and lets commands and other timers go on", async (scene) => {
+  const cluster = await start(scene);
+  await cluster.act(["schedule", "t", 0, "endless"], ring("a", 1000));
+  await scene.runFor(10_000);
+  assert.ok(Number(activityOf(cluster)?.overdueMs) > 9000);
+  await cluster.apply("add", "client");
+  await scene.runFor(30_000);
+  await cluster.assertItems(["client", "a"]);
+  assert.equal(cluster.begun.filter((name) => name === "endless").length, 1);
+  assert.partialDeepStrictEqual(activityOf(cluster), {
+    timers: 1,
+    postponedTimers: 1,
+    handlerFailures: 1,
+  });
+});
+
+test("timers: a backlog runs once each, while a client's commands go on", async (scene) => {
+  const cluster = await start(scene);
+  const ids = Array.from({ length: 2000 }, (_, at) => String(at).padStart(4, "0"));
+  await cluster.act(...ids.map((id) => ring(id, 1000)));
+  assert.ok(await scene.runUntil(() => cluster.begun.includes("ring"), 2000));
+  const position = Number(await cluster.apply("add", "client")) - 1;
+  assert.ok(position < 500, String(position));
+  await scene.runFor(5000);
+  await cluster.assertItems(ids.toSpliced(position, 0, "client"));
+});

@@ -1,0 +1,80 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { defineStateMachine, type HandlerContext, RefusalError } from "@quorate/client/lib";
+import { z } from "zod";
+import { testStateMachine } from "../../src/embedding/old-node.ts";
+
+const indexOf = (_state: object, _input: undefined, { index }: HandlerContext): number => index;
+
+const clock = defineStateMachine(
+  { ticks: [] as number[], last: { atMs: 0 } },
+  { keyPrefixes: ["clock/"] },
+)
+  .command("tick", z.number(), ({ ticks }, everyMs, { put, schedule, timeMs }) => {
+    ticks.push(timeMs);
+    put("clock/last", String(timeMs));
+    schedule("tick", timeMs + everyMs, "tick", everyMs);
+  })
+  .command("note", z.object({ atMs: z.number() }), ({ ticks }, { atMs }) => ticks.push(atMs))
+  .command("noteLater", ({ last }, _, { schedule, timeMs }) => {
+    last.atMs = timeMs;
+    schedule("note", timeMs + 10, "note", last);
+    last.atMs = -1;
+  })
+  .command("bug", () => assert.fail("a bug"))
+  .command("no", () => {
+    throw new RefusalError("no");
+  })
+  .command("later", z.enum(["bug", "no"]), (_state, name, { schedule, timeMs }) => {
+    if (timeMs < 0) {
+      // @ts-expect-error The argument is checked.
+      schedule("t", 0, "tick", "1");
+      // @ts-expect-error So is the name.
+      schedule("t", 0, "tock");
+    }
+    if (name === "bug") schedule(name, timeMs + 10, "bug");
+    else schedule(name, timeMs + 10, "no");
+  })
+  .command("index", indexOf)
+  .query("ticks", ({ ticks }) => (ticks.length > 0 ? ticks : null));
+
+test("testStateMachine: advance runs each timer at its own time, and the keys follow", async () => {
+  const app = testStateMachine(clock, { timeMs: 1000 });
+  assert.equal(await app.query("ticks"), null);
+  await app.apply("tick", 100);
+  app.advance(299);
+  assert.deepEqual(await app.query("ticks"), [1000, 1100, 1200]);
+  app.advance(1);
+  assert.deepEqual([app.timeMs, [...app.keys]], [1300, [["clock/last", "1300"]]]);
+  assert.equal(await app.apply("index"), 5);
+  assert.equal(testStateMachine(clock).keys.size, 0);
+});
+
+test("testStateMachine: a timer keeps its argument as it was when it was scheduled", async () => {
+  const app = testStateMachine(clock, { timeMs: 7 });
+  await app.apply("noteLater");
+  app.advance(10);
+  assert.deepEqual(await app.query("ticks"), [7]);
+});
+
+test("testStateMachine: errors are a client's, and that of a bug says where it is", async () => {
+  const app = testStateMachine(clock);
+  await assert.rejects(app.apply("no"), RefusalError);
+  await assert.rejects(app.apply("tick", "1" as never), { reason: "invalidCall" });
+  await assert.rejects(app.apply("bug"), {
+    reason: "handlerFailed",
+    stack: /Caused by: .*a bug\n.*test-state-machine\.test\.ts/u,
+  });
+  assert.throws(() => testStateMachine({}), /defineStateMachine/u);
+  assert.throws(() => app.advance(-1), /number of ms/u);
+});
+
+test("testStateMachine: advance throws if a timer fails or never lets time pass, but not for a refusal", async () => {
+  const app = testStateMachine(clock);
+  await app.apply("later", "no");
+  app.advance(10);
+  await app.apply("later", "bug");
+  assert.throws(() => app.advance(10), /timer "bug" failed.*a bug/u);
+  await app.apply("tick", 0);
+  assert.throws(() => app.advance(0), /never lets time pass/u);
+});

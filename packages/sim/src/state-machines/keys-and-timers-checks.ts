@@ -1,0 +1,47 @@
+import { isDeepStrictEqual } from "node:util";
+import { decodeState, type EncodedState } from "@quorate/node/internal/handlers/effects";
+import { type StoredTimer, TIMERS_AT } from "@quorate/node/internal/handlers/timer-index";
+import type { KvStateMachine } from "@quorate/node/internal/kv/kv-state-machine";
+import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { LAST_KEY, type ListState, WAITING_PREFIX } from "./list-module.ts";
+
+/** A member's keys, timers and state must agree, because each command changes them together. */
+export function checkKeysAndTimers(host: string, store: KvStateMachine): void {
+  const { state, timers } = decode(store);
+  const { items, waiting, timerFault } = state;
+  requireInvariant(timerFault === null, "Exactly Once", () => `${host}: ${timerFault}`);
+  requireInvariant(
+    isDeepStrictEqual(new Set(timers.keys()), waiting),
+    "Exactly Once",
+    () =>
+      `${host} has ${timers.size} timers, which are not those of its ${waiting.size} waiting items`,
+  );
+  const last = store.get(Buffer.from(LAST_KEY));
+  requireInvariant(
+    last?.version === items.length && Buffer.from(last.value).toString() === items.at(-1),
+    "State Machine Safety",
+    () =>
+      `${host} has ${items.length} items, but the last is not version ${last?.version} of its key`,
+  );
+  requireInvariant(
+    store.keyCount === 1 + waiting.size &&
+      [...waiting].every((id) => store.get(Buffer.from(WAITING_PREFIX + id)) !== null),
+    "State Machine Safety",
+    () =>
+      `${host} has ${store.keyCount} keys, which are not those of its ${waiting.size} waiting items`,
+  );
+}
+
+/** Whether every timer has run. Those that failed wait for their next attempt. */
+export function haveTimersRun(store: KvStateMachine): boolean {
+  return [...decode(store).timers.values()].every(([, failureCount]) => failureCount > 0);
+}
+
+function decode({ machine }: KvStateMachine): {
+  state: ListState;
+  timers: Map<string, StoredTimer>;
+} {
+  const root: unknown[] = decodeState(machine?.journal?.state as EncodedState);
+  const timers = (root[TIMERS_AT] ?? new Map()) as Map<string, StoredTimer>;
+  return { state: root[1] as ListState, timers };
+}
