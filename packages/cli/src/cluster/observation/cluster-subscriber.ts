@@ -54,6 +54,8 @@ interface Stream {
   /** The node that last replied at this address. */
   nodeId?: NodeId;
   members?: NodeStatus["members"];
+  /** The cluster that last replied at this address. It outlives a disconnect. */
+  cluster?: { readonly clusterId: string; readonly origin: string | null };
   /**
    * Where to resume after a reconnect. `bootId` identifies the node's process, and `sequence` is
    * the number of the last event received from that process.
@@ -118,8 +120,22 @@ export class ClusterSubscriber {
       address,
       member,
       subscribeOptions: { stateRateMaxHz, ...eventOptions },
+      isOwnCluster: (status: NodeStatus) => this.#isOwnCluster(stream, status),
     };
     stream.subscription = followNode(options, this.#createHandlers(stream));
+  }
+
+  /**
+   * As in the client, a cluster that differs from the one that the streams follow must reply at an
+   * address that has led to theirs. Behind a tunnel, an advertised address belongs to another network.
+   */
+  #isOwnCluster(stream: Stream, { clusterId, origin }: NodeStatus): boolean {
+    if ((stream.cluster?.origin ?? null) !== null) return true;
+    const known = [...this.#streams.values()].flatMap(({ cluster }) => cluster ?? []);
+    return (
+      known.length === 0 ||
+      known.some((own) => own.clusterId === clusterId && (origin ?? own.origin) === own.origin)
+    );
   }
 
   #createHandlers(stream: Stream): MemberHandlers {
@@ -133,6 +149,7 @@ export class ClusterSubscriber {
       onForwardedState: (forwarded) => report({ kind: "state", ...forwarded }),
       onState: (status) => {
         stream.nodeId = status.nodeId;
+        stream.cluster = { clusterId: status.clusterId, origin: status.origin ?? null };
         if (status.bootId !== stream.resumePosition?.bootId) {
           stream.resumePosition = { bootId: status.bootId, sequence: 0 };
           stream.isBacklogNext = eventBacklogMax > 0;
@@ -141,6 +158,8 @@ export class ClusterSubscriber {
         this.#followMembersAndReportDuplicates(stream, status.members);
       },
       onDelta: (changed) => {
+        const { origin = stream.cluster?.origin ?? null } = changed;
+        stream.cluster &&= { ...stream.cluster, origin };
         report({ kind: "delta", changed });
         if (changed.members !== undefined) {
           this.#followMembersAndReportDuplicates(stream, changed.members);

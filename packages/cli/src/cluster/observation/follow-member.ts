@@ -60,6 +60,8 @@ export interface FollowOptions {
    */
   readonly endpoints: readonly string[];
   readonly subscribeOptions: SubscribeOptions;
+  /** Whether a status from a member's advertised address is of the cluster at `endpoints`. */
+  readonly isOwnCluster: (status: NodeStatus) => boolean;
 }
 
 type StreamError = Parameters<SubscriptionHandlers["onDisconnect"]>[0];
@@ -129,6 +131,12 @@ function followEndpoint(
   };
 }
 
+function otherClusterError(address: string): ConnectionError {
+  return new ConnectionError("protocol", address, {
+    message: "another cluster's node replies there",
+  });
+}
+
 type MemberOptions = FollowOptions & { readonly member: NodeId };
 
 class MemberSubscription {
@@ -169,6 +177,11 @@ class MemberSubscription {
     const handlers: SubscriptionHandlers = {
       ...this.#handlers,
       onState: (status) => {
+        if (!this.#options.isOwnCluster(status)) {
+          this.#directSubscription.cancel();
+          this.#onDirectFailure(otherClusterError(address));
+          return;
+        }
         this.#state = "streaming";
         clearTimeout(this.#pollTimer);
         this.#handlers.onState(status);
@@ -191,9 +204,7 @@ class MemberSubscription {
     if (this.#state !== "streaming" || forwarded === null) return;
     if (forwarded.status.incarnation === incarnation) return;
     this.#directSubscription.cancel();
-    this.#directError = new ConnectionError("protocol", this.#options.address, {
-      message: "another cluster's node replies there",
-    });
+    this.#directError = otherClusterError(address);
     this.#state = "forwarded";
     await this.#pollForwardedStatus();
   }
