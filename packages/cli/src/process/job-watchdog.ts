@@ -1,17 +1,32 @@
 import { spawn } from "node:child_process";
 
-/** `read` returns when this process ends. The loop stops with the group, whose id may be reused. */
+/**
+ * `read` returns when this process ends. `send` fails once the job has ended, and the loop stops
+ * then, because its id may be reused. Only /proc shows the session's other groups, such as that of
+ * `timeout`. After the name, a line of `stat` has the state, the parent, the group and the session.
+ */
 const SCRIPT = `trap "" INT TERM HUP QUIT USR1 USR2 ALRM
+job=$1 left=$2
+send() {
+  signal=$1
+  kill -s $signal -- "-$job"
+  ended=$?
+  for stat in /proc/[0-9]*/stat; do
+    read -r line <"$stat" || continue
+    set -- \${line##*) }
+    [ "$4" = "$job" ] && [ "$3" != "$job" ] && kill -s $signal "\${line%% *}" && ended=0
+  done
+  return $ended
+}
 read -r _
-kill -s TERM -- "-$1"
-left=$2
-while kill -s 0 -- "-$1"; do
-  [ $((left -= 1)) -ge 0 ] || { kill -s KILL -- "-$1"; exit; }
+send TERM
+while send 0; do
+  [ $((left -= 1)) -ge 0 ] || { send KILL; exit; }
   sleep 1
 done`;
 
 /**
- * Stops a job's process group if this process dies before the result is disposed. After a SIGKILL,
+ * Stops a job's session if this process dies before the result is disposed. After a SIGKILL,
  * nothing renews the lock, and the job would run on beside the next holder's.
  */
 export function startWatchdog(groupId: number, graceMs: number): Disposable {

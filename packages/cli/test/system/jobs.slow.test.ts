@@ -356,6 +356,26 @@ test("lock and watch run a user's program", async (context) => {
     await until("the job to end", () => observeProcess(jobPid) === null, 10);
   });
 
+  await context.test(
+    "lock: after its SIGKILL, the job's other process groups end too",
+    async () => {
+      writeFileSync(file, "");
+      const ownGroup = `perl -e 'setpgrp; $SIG{USR1} = "IGNORE"; $| = 1; print "$$\\n"; sleep 600' >> ${file}`;
+      const script = `trap "echo USR1 >> ${file}" USR1; ${ownGroup} & ${LOOP}`;
+      const words = [PROGRAM, "lock", "killed-too", "--", "sh", "-c", script];
+      const options = { env: quorate.environment(), detached: true, stdio: "ignore" } as const;
+      const { pid = assert.fail() } = killOnExit(spawn(process.execPath, words, options));
+      await until("the worker to start", () => told() !== "", 10);
+      const workerPid = Number(told());
+      process.kill(pid, "SIGUSR1");
+      await until("SIGUSR1", () => told().includes("USR1"), 10);
+      process.kill(-pid, "SIGKILL");
+      // Only /proc lists a session.
+      if (process.platform !== "linux") process.kill(workerPid, "SIGKILL");
+      await until("the worker to end", () => observeProcess(workerPid) === null, 10);
+    },
+  );
+
   await context.test("lock: the lease lasts for the TTL and the grace period", async () => {
     const flags = ["--ttl", "60", "--grace", "30s", "--wait", "0"];
     const { child, exited } = await startLock(flags, `echo $$ > ${file}; exec sleep 60`);
@@ -375,7 +395,7 @@ test("lock and watch run a user's program", async (context) => {
       ["lock l echo a -- x", null],
       ["lock --ttl 5 l -qo json echo x - -5", "x - -5"],
       ["lock l -- echo a -v -- -h", "a -v -- -h"],
-      ["lock -- l echo a -v -- -h", "a -v -- -h"],
+      ["lock -- echo echo a", null],
       ["lock -- -l -- echo a -v", "a -v"],
       ["put lock value -v", "OK"],
     ] as const) {
