@@ -52,6 +52,23 @@ test("export and import of keys with a lease", async (context) => {
     await quorate.fail(1, "lease", "revoke", (await leaseOf("copy/a/ttl")) ?? "");
   });
 
+  await context.test("a newer export's keys never get a lease that ends sooner", async () => {
+    const endingIn = (key: string, year: number): string =>
+      exportOf([{ key, lease: "e1", expiresAt: `${year}-01-01T00:00:00Z` }]);
+    for (const [flags, code] of [
+      [[], 1],
+      [["--into", "e/"], 0],
+    ] as const) {
+      assert.equal((await quorate.run(["import", "-", ...flags], endingIn("older", 2098))).code, 0);
+      assert.equal(
+        (await quorate.run(["import", "-", ...flags], endingIn("newer", 2099))).code,
+        code,
+      );
+    }
+    assert.equal(await leaseOf("newer"), undefined);
+    assert.notEqual(await leaseOf("e/newer"), await leaseOf("e/older"));
+  });
+
   await context.test("skips what has expired, and grants no lease for a skipped key", async () => {
     const lease = await client.grantLease(HOUR_MS);
     const { revision } = await client.put("b/ended", "", { lease });
