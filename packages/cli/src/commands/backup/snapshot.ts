@@ -172,7 +172,7 @@ async function saveSnapshot(
   // at "failed" during the transfer, or a truncated backup would look like success.
   const { exitCode } = process;
   process.exitCode = exitCodeOf("failed");
-  const backup = await downloadBackup(context, file, flags).finally(() => {
+  const { backup, isDisputed } = await downloadBackup(context, file, flags).finally(() => {
     process.exitCode = exitCode;
   });
   const took = formatDuration(performance.now() - startedAtMs);
@@ -183,13 +183,18 @@ async function saveSnapshot(
     printer.note("warning: with --stale, the backup may lack writes that were acknowledged");
   }
   printer.printJsonDocument("SnapshotSaveResult", backupFields(file, backup));
+  if (!isDisputed) return;
+  throw new CommandError("checkFailed", "the backup was saved, but may lack acknowledged writes", {
+    why: ["the members' states differ, and no majority shows which is right"],
+    try: ["quorate status"],
+  });
 }
 
 async function downloadBackup(
   context: CommandContext,
   file: string,
   flags: SaveFlags,
-): Promise<BackupSummary> {
+): Promise<{ backup: BackupSummary; isDisputed: boolean }> {
   const { interrupts, printer, stderr, options } = context;
   const signal = interrupts.enableGracefulStop();
   using progressLine = new ProgressLine(stderr, options.quiet);
@@ -200,11 +205,6 @@ async function downloadBackup(
       progressLine.printAbove(() =>
         printer.note(`${previousEndpoint} failed; starting again from ${progress.endpoint}`),
       );
-    }
-    if (progress.isDisputed === true && latest.progress?.isDisputed !== true) {
-      const warning =
-        "warning: the members' states differ, and no majority shows which is right, so the backup may lack acknowledged writes: see quorate status";
-      progressLine.printAbove(() => printer.note(warning));
     }
     latest.progress = progress;
   };
@@ -221,7 +221,7 @@ async function downloadBackup(
     );
     // The library syncs the file and its folder, but the folders above may be new.
     if (typeof target === "string") withFileErrors(file, "written", () => persistFile(target));
-    return summary;
+    return { backup: summary, isDisputed: latest.progress?.isDisputed === true };
   } catch (error) {
     if (flags.stale || !lacksQuorum(error)) throw error;
     throw withNextStep(error, {
