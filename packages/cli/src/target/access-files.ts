@@ -114,6 +114,15 @@ export class AccessFiles {
     return null;
   }
 
+  /** @throws CommandError `usage` if `--credentials` belongs to another cluster than `clusterId`. */
+  requireFlagMatches(name: string, clusterId: string): void {
+    const { credentials } = this.#context.options;
+    const given = credentials?.isFromFlag === true ? loadCredentials(credentials).clusterId : null;
+    if (given === null || given === clusterId) return;
+    const message = `--credentials is for cluster ${given}, not for the local cluster "${name}"`;
+    throw new CommandError("usage", message, { try: ["leave out --credentials"] });
+  }
+
   /**
    * Returns the connection settings, and what is known about the target cluster.
    * @param cluster The target if it is a local cluster, and otherwise null.

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { join } from "node:path";
 import { test } from "node:test";
 
 import { LocalQuorate } from "./local-quorate.ts";
@@ -15,6 +16,10 @@ test("commands for local processes act only on the cluster that was meant", asyn
       const { stderr } = await quorate.fail(2, ...line.split(" "), "--endpoints", other);
       assert.match(stderr, /is not in the local cluster "demo"/u, line);
     }
+    const key = join(quorate.stateHome, "prod.key");
+    await quorate.succeed("key", "create", key, "--cluster-id", "prod");
+    await quorate.fail(2, "down", "--purge", "-y", "--credentials", key);
+    await quorate.fail(2, "up", "--fresh", "-y", "--credentials", key);
     await quorate.fail(2, "down", "--name", "demo", "--endpoints", other);
     assert.equal(await quorate.succeed("get", "thesis"), "draft\n");
   });
