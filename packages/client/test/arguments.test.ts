@@ -3,7 +3,7 @@ import { test, type TestContext } from "node:test";
 import { runInNewContext } from "node:vm";
 
 import type { ClientRequest } from "@quorate/wire";
-import { type ByteSource, op, QuorateClient, RequestError } from "@quorate/client/lib";
+import { type ByteSource, json, op, QuorateClient, RequestError } from "@quorate/client/lib";
 import { cluster, type ScriptedCluster } from "./scripted-node.ts";
 
 interface Fixture {
@@ -325,8 +325,24 @@ test("a call that deletes, reverts or exposes a range refuses an end without a v
     }
     assert.equal(op.list(keys).operation.kind, "range");
   }
+  await refusalOf(() => client.deleteRange({ from: "a", before: "b" } as never));
   assert.deepEqual(nodes.node(0).requests, []);
   for (const keys of [{ from: "a" }, { to: "b" }, { prefix: "a", to: undefined }]) {
     assert.equal(op.deleteRange(keys).operation.kind, "deleteRange");
   }
+});
+
+test("json() refuses an instance whose state is all private, but no empty or plain object", () => {
+  class Account {
+    readonly #balance = 1;
+    get balance(): number {
+      return this.#balance;
+    }
+  }
+  class Point {
+    x = 1;
+  }
+  assert.throws(() => json({ hidden: new Account() }), { code: "invalid" });
+  const plain = [{}, Object.create(null), runInNewContext("({})"), new Point()];
+  assert.equal(json(plain), '[{},{},{},{"x":1}]');
 });

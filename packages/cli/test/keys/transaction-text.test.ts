@@ -88,7 +88,7 @@ test("txn input is rejected if it is empty, or if a stray blank line would chang
 
 test("a del in a txn needs --range for two operands, and -y for a range from an empty key", async () => {
   for (const [line, message] of [
-    ["del a b", /del takes one key/u],
+    ["del a b", /give one key/u],
     ["del a --range", /--range needs/u],
     ['del "" --prefix', /every key in the cluster: add -y/u],
     ['del "\\x00" --from-key', /every key in the cluster: add -y/u],

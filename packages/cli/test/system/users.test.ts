@@ -100,7 +100,10 @@ test("the user and role commands manage access on a secure cluster", async (cont
     "role: a key range permission is granted, listed and revoked with etcdctl's syntax",
     async () => {
       await quorate.succeed("role", "add", "readers");
-      await quorate.succeed("role", "grant-permission", "readers", "read", "a", "m");
+      const grant = ["role", "grant-permission", "readers", "read"];
+      await quorate.fail(2, ...grant, "", "--prefix");
+      await quorate.fail(2, ...grant, "a", "m");
+      await quorate.succeed(...grant, "a", "m", "--range");
       await quorate.succeed("user", "grant-role", "shop", "readers");
       await quorate.succeed(...shop, "get", "b", "c");
       const { permissions, users } = await json("role", "get", "readers");

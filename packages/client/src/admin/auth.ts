@@ -263,26 +263,32 @@ export class Auth {
       !passedOptions.flag("force", false)
     ) {
       const remainingLimits = trackRemainingLimits(this.#calls.context.platform.stack, limits);
-      const client = await this.#findPlaintextClient(limits);
-      if (client !== null) {
-        throw invalidError(
-          `requiring TLS would lock out plaintext clients, such as ${client}: give them credentials, or pass force`,
-        );
-      }
+      await this.#requireNoPlaintextClient(limits);
       limits = remainingLimits();
     }
     return await this.#calls.call(0, limits, request);
   }
 
   /**
-   * Finds a client that is connected without TLS, by asking every node. The leader cannot do this
+   * Asks every node whether a client is connected without TLS. The leader cannot do this
    * check, because it does not know which clients are connected to the other members.
    */
-  async #findPlaintextClient({ timeoutMs, signal }: RequestLimits): Promise<string | null> {
+  async #requireNoPlaintextClient({ timeoutMs, signal }: RequestLimits): Promise<void> {
     const limits = { timeoutMs: Math.min(timeoutMs / 3, STATUS_TIMEOUT_MS), signal };
     const { statuses } = await surveyNodes(this.#calls, limits, "status");
     const [first] = statuses.flatMap(([, { security }]) => security?.plaintextClients ?? []);
-    return first === undefined ? null : `${first.name} at ${first.address}`;
+    if (first !== undefined) {
+      throw invalidError(
+        `requiring TLS would lock out plaintext clients, such as ${first.name} at ${first.address}: give them credentials, or pass force`,
+      );
+    }
+    const silent = statuses
+      .flatMap(([, { members }]) => members)
+      .find(({ id }) => !statuses.some(([, { nodeId }]) => nodeId === id));
+    if (silent === undefined) return;
+    throw invalidError(
+      `${silent.id} did not say whether requiring TLS would lock out its clients: try again, or pass force`,
+    );
   }
 }
 

@@ -67,12 +67,15 @@ export function parseKeysArgument(keys: unknown, options?: unknown): KeyRange {
 
 /**
  * Like {@link parseKeysArgument}, for a call that deletes, changes or exposes the keys. An end that
- * is named but has no value usually comes from an unset variable, and would extend the range to the
- * edge of the store.
+ * is misspelled, or comes from an unset variable, would extend the range to the edge of the store.
  */
 export function parseDefiniteKeysArgument(keys: unknown, options?: unknown): KeyRange {
   const range = parseKeysArgument(keys, options);
   if (!isSelectionObject(keys) || (keys.prefix ?? null) !== null) return range;
+  const stranger = Object.keys(keys).find((name) => !SELECTION_FIELDS.includes(name));
+  if (stranger !== undefined && !("from" in keys && "to" in keys)) {
+    throw invalidArgument("keys", keys, `${EXPECTED_KEYS_TEXT} (an open range has no other field)`);
+  }
   for (const end of ["from", "to"] as const) {
     if (!(end in keys) || (keys[end] ?? null) !== null) continue;
     throw invalidArgument(end, keys[end], `a key (for an open range, leave out "${end}")`);

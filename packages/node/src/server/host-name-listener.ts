@@ -116,7 +116,8 @@ export class HostNameListener {
     const { address, listen, stack } = this.#options;
     const ips = await resolveHost(address.host, stack);
     if (ips instanceof Error) return `the name does not resolve (${ips.message})`;
-    for (const ip of ips) {
+    // Whatever a hosts file says, a name that the settings took for loopback must not open a port.
+    for (const ip of isLoopbackHost(address.host) ? ips.filter(isLoopbackHost) : ips) {
       try {
         const listener = await listen(ip, address.port);
         this.#boundIps.add(ip);

@@ -59,6 +59,9 @@ test("auth: requireTls needs force while it would lock out connected plaintext c
   await scene.until(auth.addRole("app"));
   await scene.until(scene.program("shop", { endpoints }).client.status("n3:7001"));
   await assert.rejects(scene.until(auth.change([{ kind: "requireTls" }])), /lock out .* shop/u);
+  const heal = scene.partition("admin", ["n3"]);
+  await assert.rejects(scene.until(auth.change([{ kind: "requireTls" }])), /n3 did not say/u);
+  heal();
   assert.equal((await scene.until(auth.info())).isTlsRequired, false);
   await scene.until(auth.change([{ kind: "requireTls" }], { force: true }));
   assert.equal((await scene.until(auth.info())).isTlsRequired, true);

@@ -12,6 +12,11 @@ import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import {
+  addExplicitRangeArguments,
+  type ExplicitRangeFlags,
+  parseExplicitSelection,
+} from "../../keys/explicit-range.ts";
+import {
   addRangeArguments,
   parseKeySelection,
   type RangeFlags,
@@ -105,11 +110,15 @@ export function addRoleCommand({ program, runAction }: CommandLine): void {
     "grant-permission",
     "let a role read or write a key, a prefix or a range",
   );
-  addRangeArguments(
+  addExplicitRangeArguments(
     grantCommand.argument("<type>", "read, write or readwrite", parsePermissionType),
   ).action((role: string, type: PermissionType, key: string, end: string | undefined) =>
     runAction((context) => {
-      const { keys } = parseKeySelection(key, end, grantCommand.opts<RangeFlags>());
+      const flags = grantCommand.opts<ExplicitRangeFlags>();
+      const { keys, unconfirmed } = parseExplicitSelection(key, end, flags);
+      if (unconfirmed !== null) {
+        throw new CommandError("usage", `this would cover ${unconfirmed}: add -y to confirm`);
+      }
       const change = { kind: "grantPermission", role, type, keys } as const;
       return changeAccessAndPrint(context, [change], `Role ${role} updated`);
     }),

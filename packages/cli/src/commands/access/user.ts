@@ -261,7 +261,7 @@ function permissionsByPrefix(flags: AddUserFlags): Map<string, PermissionType> {
         // Reject an empty prefix: it is more often an unset variable in a script than a request for
         // every key.
         throw new CommandError("usage", `--${type}: an empty prefix would cover every key`, {
-          try: [`quorate role grant-permission ROLE ${type} "" --prefix   (if you mean that)`],
+          try: [`quorate role grant-permission ROLE ${type} "" --prefix -y   (if you mean that)`],
         });
       }
       types.set(prefix, (types.get(prefix) ?? type) === type ? type : "readwrite");

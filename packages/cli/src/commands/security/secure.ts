@@ -49,8 +49,9 @@ async function secure(context: CommandContext, { dryRun, force }: SecureFlags): 
   const shouldRequireTls = !wasTlsRequired && canRequireTls && !dryRun;
   if (shouldRequireTls) {
     const change = [{ kind: "requireTls" }] as const;
+    // The check above has replaced the library's, which cannot reach members behind a balancer.
     await sendRequestTo(context, target, { isWrite: true }, (client) =>
-      client.auth.change(change, { force }),
+      client.auth.change(change, { force: true }),
     );
   }
   printer.printJsonDocument("SecureResult", {
