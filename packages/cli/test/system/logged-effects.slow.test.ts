@@ -87,10 +87,33 @@ test("status follows the move to effects, after which the cluster can be recover
   await assertVerifiesOffline(quorate);
 });
 
-test("a state machine is restored from its archive to a time between two commands", async (t) => {
+/** Each command also writes its number to a key, and sets a timer for tomorrow. */
+function writeCounterWithKeys({ stateHome }: LocalQuorate): string {
+  const path = join(stateHome, "keys.mjs");
+  const source = `import { defineStateMachine } from "${LIBRARY}";
+    export default defineStateMachine({ n: 0 }, { keyPrefixes: ["n"] }).command("add", (state, _, { put, schedule, timeMs }) => {
+      put("n", String(++state.n));
+      schedule(String(state.n), timeMs + 86_400_000, "add");
+      return state.n;
+    });`;
+  writeFileSync(path, source);
+  return path;
+}
+
+/** The next command shows the state. */
+async function assertRestoredCount(quorate: LocalQuorate, count: number): Promise<void> {
+  assert.equal(Number(await quorate.succeed("get", "n", ...LONG_TIMEOUT)), count);
+  assert.equal(await add(quorate), count + 1);
+  assert.match(
+    (await quorate.run(["status"])).stderr,
+    new RegExp(`It has ${count + 1} timers`, "u"),
+  );
+}
+
+test("state, keys and timers are restored together, from an archive to a time between two commands, and from a backup", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 1);
   const archive = join(quorate.stateHome, "archive");
-  await quorate.up("-n", "1", "--app", writeCounter(quorate, "defineStateMachine"));
+  await quorate.up("-n", "1", "--app", writeCounterWithKeys(quorate));
   const archiver = quorate.spawn(["archive", archive, ...LONG_TIMEOUT]);
   t.after(() => archiver.kill("SIGKILL"));
   const untilArchived = async (): Promise<string> => {
@@ -126,6 +149,11 @@ test("a state machine is restored from its archive to a time between two command
     "--to",
     time,
   );
-  assert.match(report, /archive: +the application's state and 0 keys of /u);
-  assert.equal(await add(quorate), 2);
+  assert.match(report, /archive: +the application's state and 1 key of /u);
+  await assertRestoredCount(quorate, 1);
+  const backup = join(quorate.stateHome, "counter.snap");
+  await quorate.succeed("snapshot", "save", backup);
+  assert.equal(await add(quorate), 3);
+  await quorate.succeed("up", "-n", "1", "--fresh", "-y", "--from", backup);
+  await assertRestoredCount(quorate, 2);
 });

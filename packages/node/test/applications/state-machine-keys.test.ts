@@ -102,6 +102,23 @@ test("command keys: a full store refuses a put with its own reason, and takes a 
   assert.equal(cluster.leader?.status()?.stateMachineActivity?.handlerFailures, 0);
 });
 
+test("command keys: while old values cannot be freed, commands that write keys wait", async (scene) => {
+  const { cluster } = await start(scene, { storeLimits });
+  await cluster.act(["put", "list/a", ""]);
+  const { store } = cluster.leader?.servingNode?.assembly ?? assert.fail();
+  const snapshot = store.storeView();
+  let count = 0;
+  const rewrite = async (): Promise<void> => {
+    for (; count < 40; count++)
+      await cluster.list.apply("act", [["put", "list/a", "x".repeat(500_000)]]);
+  };
+  const rewritten = rewrite();
+  await scene.runFor(10_000);
+  assert.ok(count < 25, String(count));
+  snapshot.release();
+  await scene.until(rewritten);
+});
+
 test("command keys: under the hold, only keys and timers fail, and the finish enables them", async (scene) => {
   const cluster = new ListCluster(scene, { holdUpgrades: true });
   cluster.start();

@@ -42,7 +42,8 @@ const COSTLY: ReadonlySet<LimitName> = new Set([
 const LONGEST = {
   storeLimits: { ...DEFAULT_STORE_LIMITS, maxTxnOps: LIMITS.longTransactionOperations.value },
 };
-const LARGE_STORE = { storeLimits: { ...DEFAULT_STORE_LIMITS, maxBytes: 2 ** 30 } };
+/** The largest command must not fill the state. */
+const LARGE_STORE = { storeLimits: { ...DEFAULT_STORE_LIMITS, maxBytes: 2 ** 32 } };
 const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
 
 function outcomeOf({ beyond }: Limit, api: Api): string | undefined {
