@@ -24,7 +24,23 @@ that the API cannot reach the limit. A refused request changes nothing.
 Further limits depend on a node's machine: the size of the store, the memory that the node holds for
 its clients, and the number of connections. A small quota also lowers the limits on leases and on
 unacknowledged writes. [The sizing guide](../guides/sizing.md) explains them.
-${lines.join("\n")}`;
+${lines.join("\n")}
+
+## A full state
+
+These numbers say how exact the limit of [a state machine's state](../guides/state-machine.md#when-the-state-is-full) is.
+
+| what | amount |
+| - | - |
+| the reserve that commands with \`allowWhenFull\` share | a 16th of the limit, or 128 KiB under a memory limit of 512 MiB. A new leader or thread may begin with a whole one |
+| how far a burst can pass the limit | a quarter, or a half if its commands only seem to remove objects. Small limits and large commands can be passed by more |
+| unmeasured changes at which the commands of a full state wait | an eighth to a quarter of the limit |
+| the time until a change counts | 40 s, or 10 s for each MiB of a larger state. Near the limit, a member measures for a fifth of its time |
+| growth of a full state after which other commands may store only the references and text that they remove | twice the reserve |
+| growth of a full state after which only removed references and text refill the reserve | three quarters |
+
+The last two rules exist because a removed object counts as freed, although the state may still refer to it elsewhere. A member measures that growth from its own start, so restarting the members lifts both.
+If a measurement fails, the log says so, and the state counts as full until a retry succeeds. A lasting failure makes all commands wait.`;
 }
 
 function formatRow({ value, isMinimum, unit, meaning, beyond }: Limit): string {

@@ -6,6 +6,7 @@ import {
   type ReplyTo,
   type RequestId,
 } from "@quorate/wire";
+import type { RequestError } from "../runtime/request-error.ts";
 import type { NodeRequirement } from "./node-search.ts";
 
 /** Describes one client operation, for all of its attempts. */
@@ -15,6 +16,8 @@ export interface CallRequest<Result> {
   build(requestId: RequestId): ClientRequest;
   /** Extracts the result. Returns null if the reply does not match this request. */
   extractResult(reply: ClientReply): Result | null;
+  /** The error that a result holds, if any. Only tracing asks, because the caller decodes it later. */
+  failureIn?(result: Result): RequestError | null;
   /**
    * Determines whether the request may be resent.
    * - `read`: has no effect, so it may be resent.

@@ -312,7 +312,7 @@ export class CallRunner {
       const owner = {
         done: (result: Result): void => {
           releaseCapacity();
-          trace?.succeeded();
+          trace?.replied(result);
           resolve(result);
         },
         failed: (error: unknown): void => {
@@ -340,7 +340,7 @@ export class CallRunner {
     const trace = hasRequestSubscribers() ? this.#trace(request) : null;
     const owner = {
       done: (result: Result): void => {
-        trace?.succeeded();
+        trace?.replied(result);
         resolve(result);
       },
       failed: (error: unknown): void => {
@@ -357,8 +357,8 @@ export class CallRunner {
     }
   }
 
-  #trace({ operationName }: CallRequest<unknown>): RequestTrace {
-    return new RequestTrace(operationName, this.context.platform.stack);
+  #trace(request: CallRequest<unknown>): RequestTrace {
+    return new RequestTrace(request, this.context.platform.stack);
   }
 
   /** @throws RequestError `closed`, or `invalid` if the client has no endpoints. */

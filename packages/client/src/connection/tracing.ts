@@ -5,7 +5,7 @@
  */
 import { AsyncResource } from "node:async_hooks";
 import { type Channel, channel } from "node:diagnostics_channel";
-import type { Outcome } from "@quorate/wire";
+import type { ErrorReason, Outcome } from "@quorate/wire";
 import type { ConnectionErrorKind, NetworkStack } from "@quorate/wire/net";
 import { type ClientErrorCode, RequestError } from "../runtime/request-error.ts";
 
@@ -34,8 +34,15 @@ export interface RequestEndMessage extends RequestStartMessage {
    * Writes need that session for deduplication.
    */
   readonly durationMs: number;
-  /** The `code` and `outcome` of the request's `RequestError`. Null if the request succeeded. */
-  readonly error: { readonly code: ClientErrorCode; readonly outcome: Outcome } | null;
+  /**
+   * The `code`, `outcome` and `reason` of the request's `RequestError`. Null if the request
+   * succeeded, or a state machine's handler refused it.
+   */
+  readonly error: {
+    readonly code: ClientErrorCode;
+    readonly outcome: Outcome;
+    readonly reason?: ErrorReason;
+  } | null;
 }
 
 /** The message of the channel `quorate:connection`. */
@@ -67,15 +74,22 @@ export function hasRequestSubscribers(): boolean {
   );
 }
 
+interface TracedCall {
+  readonly operationName: string;
+  failureIn?(result: unknown): RequestError | null;
+}
+
 /** Publishes the messages of one request, in the async context that created it. */
 export class RequestTrace {
   readonly #asyncResource = new AsyncResource("QuorateRequest");
   readonly #request: RequestStartMessage["request"];
+  readonly #call: TracedCall;
   readonly #stack: NetworkStack;
   readonly #startMs: number;
 
-  constructor(operation: string, stack: NetworkStack) {
-    this.#request = Object.freeze({ operation });
+  constructor(call: TracedCall, stack: NetworkStack) {
+    this.#call = call;
+    this.#request = Object.freeze({ operation: call.operationName });
     this.#stack = stack;
     this.#startMs = stack.nowMs();
     publish(REQUEST_START_CHANNEL, { request: this.#request } satisfies RequestStartMessage);
@@ -86,8 +100,10 @@ export class RequestTrace {
     this.#asyncResource.runInAsyncScope(publish, null, REQUEST_RETRY_CHANNEL, message);
   }
 
-  succeeded(): void {
-    this.#end(null);
+  replied(result: unknown): void {
+    const error = this.#call.failureIn?.(result) ?? null;
+    if (error === null) this.#end(null);
+    else this.failed(error);
   }
 
   /**
@@ -95,9 +111,11 @@ export class RequestTrace {
    * reported as `invalid`.
    */
   failed(error: unknown): void {
-    const { code, outcome } =
-      error instanceof RequestError ? error : ({ code: "invalid", outcome: "notApplied" } as const);
-    this.#end(Object.freeze({ code, outcome }));
+    const { code, outcome, reason } =
+      error instanceof RequestError
+        ? error
+        : ({ code: "invalid", outcome: "notApplied", reason: undefined } as const);
+    this.#end(Object.freeze({ code, outcome, ...(reason !== undefined && { reason }) }));
   }
 
   #end(error: RequestEndMessage["error"]): void {

@@ -9,6 +9,7 @@ import type { OrDefault } from "../arguments/or-default.ts";
 import type { CallRequest } from "../connection/call-request.ts";
 import type { ClientCalls } from "../connection/client-calls.ts";
 import type { GetOptions } from "../connection/client-options.ts";
+import { callFailureError } from "../runtime/request-error.ts";
 import { type ReadMode, parseReadMode } from "./range-options.ts";
 
 /** Options for querying the application, the custom state machine that the cluster runs. */
@@ -98,6 +99,7 @@ function queryRequest(
       nodes.lineage.recordApplicationIndex(reply.appliedIndex);
       return { answer: reply.answer?.slice() ?? null };
     },
+    failureIn: ({ answer }) => callFailureError(answer),
     effect: "read",
     nodeRequirement: consistency === "stale" ? "any" : "withLeader",
     pinnedTo,

@@ -44,7 +44,7 @@ export interface ArchiveReply {
 export interface ArchivePoint {
   readonly revision: number;
   readonly timeMs: number;
-  /** Its commands do not raise the revision, so only the time names the point. */
+  /** Its commands need not raise the revision, so only the time names the point. */
   readonly hasStateMachine?: boolean;
 }
 

@@ -98,7 +98,7 @@ function printLineage(
     `${pathInArchive(location, folder)}${isReplaced ? " (replaced by a later one)" : ""}`,
   );
   for (const span of spans) printRow("restorable", restorableSpanText(span));
-  // Commands do not raise the revision, so the archive would otherwise seem empty.
+  // Commands need not raise the revision, so the archive would otherwise seem empty.
   if (spans.some(({ to }) => to.hasStateMachine === true)) {
     printRow("application", "its state is included");
   }
