@@ -26,6 +26,7 @@ export {
   type ChangeMembersResult,
   type ClientErrorCode,
   type ClientPlatform,
+  type CommandHandlerContext,
   type CommandOptions,
   type CompactResult,
   type Compare,
@@ -134,6 +135,7 @@ export {
   type RevokeLeaseOptions,
   type RoleInfo,
   type SaveBackupOptions,
+  type ScheduledCall,
   type SecurityOptions,
   type SecurityStatus,
   type SelectOptions,
@@ -143,6 +145,7 @@ export {
   type SortOrder,
   type SortTarget,
   type StandardSchema,
+  type StateMachineOptions,
   type StatusOptions,
   type Step,
   type Steps,
@@ -242,12 +245,20 @@ interface ApplicationDefinition<State, Commands = never, Queries = never> extend
   command<Name extends string, Value, Result, Input = Value>(
     name: Name,
     input: Validator<Value, Input>,
-    run: (state: State, input: Value, context: HandlerContext) => Result,
+    run: (
+      state: State,
+      input: Value,
+      context: CommandHandlerContext<Commands | CallSignature<Name, Input>>,
+    ) => Result,
     options?: CommandOptions,
   ): ApplicationDefinition<State, Commands | CallSignature<Name, Input, Result>, Queries>;
   command<Name extends string, Result>(
     name: Name,
-    run: (state: State, input: undefined, context: HandlerContext) => Result,
+    run: (
+      state: State,
+      input: undefined,
+      context: CommandHandlerContext<Commands | CallSignature<Name, undefined>>,
+    ) => Result,
     options?: CommandOptions,
   ): ApplicationDefinition<State, Commands | CallSignature<Name, undefined, Result>, Queries>;
   query<Name extends string, Value, Result, Input = Value>(
@@ -457,6 +468,12 @@ interface Codec<M> {
   toFields(message: M, code: number): unknown[];
   fromFields(fields: Fields): M;
 }
+interface CommandHandlerContext<Commands = CallSignature> extends HandlerContext {
+  readonly put: (key: string | Uint8Array, value: string | Uint8Array) => void;
+  readonly delete: (key: string | Uint8Array) => void;
+  readonly schedule: (id: string, atMs: number, ...call: ScheduledCall<Commands>) => void;
+  readonly cancel: (id: string) => boolean;
+}
 interface CommandOptions {
   readonly allowWhenFull?: boolean | undefined;
 }
@@ -542,7 +559,7 @@ type CredentialsFields = Omit<Credentials, "format" | "version">;
 type Decoder<Value> = (record: StoredRecord) => Value | Promise<Value>;
 export declare function defineStateMachine<State extends object>(
   state: State,
-  options?: { readonly hashVersion?: number | undefined },
+  options?: StateMachineOptions,
 ): ApplicationDefinition<State>;
 interface DeleteAnswer {
   readonly kind: "deleteRange";
@@ -722,6 +739,9 @@ declare const ERROR_REASONS: readonly [
   "leaseFull",
   "leaseDenied",
   "invalidTarget",
+  "invalidCall",
+  "handlerFailed",
+  "stateFull",
 ];
 declare const ERROR_REPLY: Message<
   "ErrorReply",
@@ -770,7 +790,15 @@ declare const ERROR_REPLY: Message<
     leaderAddress: Field<string | null>;
     compactRevision: Optional<number | null>;
     reason: Optional<
-      "invalidTarget" | "leaseDenied" | "leaseFull" | "storeQuota" | "tooManyLeases" | null
+      | "handlerFailed"
+      | "invalidCall"
+      | "invalidTarget"
+      | "leaseDenied"
+      | "leaseFull"
+      | "stateFull"
+      | "storeQuota"
+      | "tooManyLeases"
+      | null
     >;
     user: Optional<string>;
   }
@@ -1585,7 +1613,11 @@ interface RequestDefinition<Answerer, RequiredPermission, Request, Reply> extend
 }
 interface RequestEndMessage extends RequestStartMessage {
   readonly durationMs: number;
-  readonly error: { readonly code: ClientErrorCode; readonly outcome: Outcome } | null;
+  readonly error: {
+    readonly code: ClientErrorCode;
+    readonly outcome: Outcome;
+    readonly reason?: ErrorReason;
+  } | null;
 }
 export declare class RequestError extends QuorateError {
   readonly name = "RequestError";
@@ -1597,7 +1629,12 @@ export declare class RequestError extends QuorateError {
   constructor(
     code: ClientErrorCode,
     outcome: Outcome,
-    details: { message: string; attempts?: readonly Attempt[]; cause?: unknown },
+    details: {
+      message: string;
+      attempts?: readonly Attempt[];
+      cause?: unknown;
+      reason?: ErrorReason;
+    },
   );
 }
 type RequestErrorCode = keyof typeof ERROR_DEFINITIONS;
@@ -1684,6 +1721,12 @@ interface SaveBackupOptions {
   readonly signal?: AbortSignal | null | undefined;
   readonly onProgress?: ((progress: BackupProgress) => void) | null | undefined;
 }
+type ScheduledCall<Call> =
+  Call extends CallSignature<infer Name, infer Input>
+    ? undefined extends Input
+      ? [name: Name, input?: Input]
+      : [name: Name, input: Input]
+    : never;
 type Schema = Readonly<Record<string, Field<unknown>>>;
 interface SchemaIssue {
   readonly message: string;
@@ -1763,6 +1806,10 @@ interface StandardSchema<Value, Input = Value> {
     readonly types?: { readonly input: Input; readonly output: Value } | undefined;
   };
 }
+interface StateMachineOptions {
+  readonly keyPrefixes?: readonly string[] | undefined;
+  readonly hashVersion?: number | undefined;
+}
 declare const STATUS: Structure<{
   clusterId: Field<string>;
   nodeId: Field<string>;
@@ -1841,6 +1888,13 @@ declare const STATUS: Structure<{
   stateMachineLog: Optional<string | null>;
   stateMachineBytes: Optional<number | null>;
   stateMachineMaxBytes: Optional<number | null>;
+  stateMachineActivity: Optional<{
+    readonly handlerFailures: number;
+    readonly timerFailures: number;
+    readonly timers: number | null;
+    readonly postponedTimers: number | null;
+    readonly overdueMs: number | null;
+  }>;
 }>;
 interface StatusOptions extends RequestOptions {
   readonly member?: NodeId | null;

@@ -1,4 +1,11 @@
-import { Credentials, NodeStatus, QuorateClient, RequestOptions } from "./client.cjs";
+import {
+  ApplicationClient,
+  ApplicationTypes,
+  Credentials,
+  NodeStatus,
+  QuorateClient,
+  RequestOptions,
+} from "./client.cjs";
 export type {
   AnyApplication,
   Application,
@@ -11,6 +18,7 @@ export type {
   RunningNode,
   StreamingApplication,
   TestCluster,
+  TestStateMachine,
 };
 type AnyApplication =
   | Application
@@ -100,4 +108,15 @@ interface TestCluster extends AsyncDisposable {
   readonly credentials?: string | false;
   readonly client: QuorateClient;
   stop(): Promise<void>;
+}
+export declare function testStateMachine<Definition extends ApplicationTypes>(
+  definition: Definition,
+  options?: { readonly timeMs?: number | undefined },
+): TestStateMachine<Definition>;
+interface TestStateMachine<
+  Definition extends ApplicationTypes,
+> extends ApplicationClient<Definition> {
+  readonly timeMs: number;
+  readonly keys: ReadonlyMap<string, string>;
+  advance(durationMs: number): void;
 }

@@ -109,8 +109,9 @@ test("command keys: while old values cannot be freed, commands that write keys w
   const snapshot = store.storeView();
   let count = 0;
   const rewrite = async (): Promise<void> => {
-    for (; count < 40; count++)
+    for (; count < 40; count++) {
       await cluster.list.apply("act", [["put", "list/a", "x".repeat(500_000)]]);
+    }
   };
   const rewritten = rewrite();
   await scene.runFor(10_000);
