@@ -128,6 +128,7 @@ export class ClientCommands {
       case "delete":
       case "txn":
       case "compact":
+      case "raiseRevision":
       case "leaseGrant":
       case "leaseRevoke":
         return command.session === null
@@ -346,6 +347,7 @@ const RESULT_KINDS: Readonly<Record<Change["kind"], ChangeResult["kind"]>> = {
   delete: "deleted",
   txn: "txn",
   compact: "compacted",
+  raiseRevision: "compacted",
   leaseGrant: "leaseGranted",
   leaseRevoke: "leaseRevoked",
   application: "commandApplied",

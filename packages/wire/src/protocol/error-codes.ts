@@ -111,6 +111,7 @@ export const REQUEST_ERROR_CODES: readonly [RequestErrorCode, ...RequestErrorCod
 
 export const ERROR_REASONS = [
   "storeQuota",
+  "invalidCounter",
   "tooManyLeases",
   "leaseFull",
   "leaseDenied",
