@@ -124,6 +124,7 @@ export type { Lease, TimeToLive, TimeToLiveOptions } from "./store/lease.ts";
 export type { LeaseReference } from "./store/lease-argument.ts";
 export type { GrantLeaseOptions, RevokeLeaseOptions } from "./store/lease-calls.ts";
 export type { HistoryChange, HistoryOptions, HistoryStream } from "./store/history.ts";
+export type { IncrementAnswer, IncrementChoices, IncrementOptions } from "./store/increment.ts";
 export type { ListResult } from "./store/list.ts";
 export * as op from "./store/op.ts";
 export type { DeleteAnswer, ListAnswer, PutAnswer, PutChoices } from "./store/operations.ts";

@@ -27,6 +27,7 @@ import type { Lease, TimeToLive, TimeToLiveOptions } from "./store/lease.ts";
 import type { LeaseReference } from "./store/lease-argument.ts";
 import type { GrantLeaseOptions, RevokeLeaseOptions } from "./store/lease-calls.ts";
 import type { HistoryOptions, HistoryStream } from "./store/history.ts";
+import { type IncrementOptions, sendIncrement } from "./store/increment.ts";
 import type { ListResult } from "./store/list.ts";
 import { lock, type Lock, type LockOptions, tryLock } from "./locks/lock.ts";
 import type { ListOptions, RangeOptions } from "./store/range-options.ts";
@@ -134,6 +135,16 @@ export class KeySpace {
   /** Sets a key. With `ttlMs`, the cluster deletes it after that time. */
   put(key: ByteSource, value: ByteSource, options?: OrDefault<PutOptions>): Promise<PutResult> {
     return rejectOnThrow(() => this.#deps.writes.put(key, value, options));
+  }
+
+  /**
+   * Adds `by` to a key's value exactly once, and resolves with the sum. The value is decimal text,
+   * and a missing key counts as 0. Any other value, or a sum beyond ±(2^53 - 1), fails with
+   * `invalid` and the reason `invalidCounter`.
+   */
+  increment(key: ByteSource, options?: OrDefault<IncrementOptions>): Promise<number> {
+    const { calls, writes } = this.#deps;
+    return rejectOnThrow(() => sendIncrement(calls, writes.ttlLeases, key, options));
   }
 
   /** Sets a key only if it does not exist. Otherwise the result contains the current record. */

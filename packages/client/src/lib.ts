@@ -7,6 +7,7 @@
  */
 export * from "./credentials.ts";
 export * from "./index.ts";
+export { raiseRevision } from "./backup/raise-revision.ts";
 export { readEntries, saveBackupWithHistory } from "./backup/read-entries.ts";
 export { systemPlatform } from "./runtime/client-platform.ts";
 export { abandonLease } from "./store/lease.ts";

@@ -1,5 +1,6 @@
 import fc from "fast-check";
 
+import { incrementOperation } from "../src/index.ts";
 import type {
   AccessChange,
   Compare,
@@ -32,6 +33,7 @@ import { HELLO_REFUSAL_CODES, NODE_EVENT_KINDS, REQUEST_ERROR_CODES } from "../s
 import type { Shape } from "./arbitrary-values.ts";
 import { foundingMessages } from "./founding-arbitraries.ts";
 import { foundersOf, withLineage, replaces } from "./arbitrary-lineage.ts";
+import { revisionMessages } from "./arbitrary-revisions.ts";
 import { recoveryMessages } from "./arbitrary-recovery.ts";
 import { aimedFault, linkFault } from "./arbitrary-faults.ts";
 import {
@@ -359,6 +361,9 @@ const { transaction, answer } = fc.letrec<{
       ignoreLease: fc.boolean(),
       prevKv: fc.boolean(),
     }),
+    fc
+      .tuple(bytes(), fc.maxSafeInteger(), orNull(leaseId))
+      .map((fields) => incrementOperation(...fields)),
     record({ kind: fc.constant("range"), ...selection }),
     record({ kind: fc.constant("deleteRange"), ...keyRange, prevKv: fc.boolean() }),
     tie("transaction").map((nested) => ({ kind: "txn" as const, ...nested })),
@@ -694,12 +699,7 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
     revision: integer,
     answer,
   }),
-  Compact: message("Compact", {
-    requestId: integer,
-    session: orNull(sessionOperation),
-    compactRevision: integer,
-  }),
-  CompactReply: message("CompactReply", { requestId: integer, revision: integer }),
+  ...revisionMessages(sessionOperation),
   Watch: fc
     .tuple(
       message("Watch", {

@@ -2,6 +2,7 @@ import type { Mutant } from "../mutant.ts";
 import { APPLICATION_MUTANTS } from "./applications.ts";
 import { AUTO_JOIN_MUTANTS } from "./auto-join.ts";
 import { COPY_MUTANTS } from "./copies.ts";
+import { COUNTER_MUTANTS } from "./counters.ts";
 import { DATA_SAFETY_MUTANTS } from "./data-safety.ts";
 import { ELECTION_MUTANTS } from "./elections.ts";
 import { ETCD_API_MUTANTS } from "./etcd-api.ts";
@@ -33,6 +34,7 @@ const OF_RULES: readonly Mutant[] = [
   ...RARE_INTERLEAVING_MUTANTS,
   ...SIMULATOR_MUTANTS,
   ...STORE_MUTANTS,
+  ...COUNTER_MUTANTS,
   ...GENERATED_REQUEST_MUTANTS,
   ...APPLICATION_MUTANTS,
   ...STATE_MACHINE_MUTANTS,

@@ -139,8 +139,8 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "writes-precede-the-upgrade",
     file: "packages/node/src/service/writes/write-requests.ts",
-    find: "store.level < BASE_LEVEL &&",
-    replace: "false &&",
+    find: "store.level < BASE_LEVEL",
+    replace: "false",
     test: "packages/node/test/service/batched-transactions.test.ts",
   },
   {

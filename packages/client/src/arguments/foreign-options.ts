@@ -223,6 +223,16 @@ export const TXN_PUT_RULES: readonly OptionRule[] = [
   ...UNCONDITIONAL_WRITE_RULES,
 ];
 
+const BY_RULE = aliasRule("by", "amount delta step increment incrementBy incrBy");
+
+export const INCREMENT_RULES: readonly OptionRule[] = [
+  BY_RULE,
+  ...COMMON_PUT_RULES,
+  ...UNCONDITIONAL_WRITE_RULES,
+];
+
+export const TXN_INCREMENT_RULES: readonly OptionRule[] = [BY_RULE, ...TXN_PUT_RULES];
+
 export const DELETE_RULES: readonly OptionRule[] = [
   ...multiKeyRules("deleteRange"),
   ...CONDITIONAL_WRITE_RULES,

@@ -52,7 +52,7 @@ export function saveBackupWithHistory(
   return new BackupSaver(callsOf(client), file, options, true).save();
 }
 
-function callsOf(client: object): ClientCalls {
+export function callsOf(client: object): ClientCalls {
   const calls = CALLS_BY_CLIENT.get(client);
   if (calls === undefined) throw new TypeError("an archive needs a QuorateClient");
   return calls;

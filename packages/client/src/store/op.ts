@@ -1,1 +1,2 @@
 export { deleteRange, list, put, txn } from "./operations.ts";
+export { increment } from "./increment.ts";

@@ -112,8 +112,8 @@ export function putStep(
   );
 }
 
-/** A copy of a {@link put} that attaches its key to `lease`. */
-export function withLease({ operation, read }: Step<PutAnswer>, lease: LeaseId): Step<PutAnswer> {
+/** A copy of a put or an increment that attaches its key to `lease`. */
+export function withLease<Answer>({ operation, read }: Step<Answer>, lease: LeaseId): Step<Answer> {
   return new Step({ ...(operation as PutOperation), lease }, read);
 }
 

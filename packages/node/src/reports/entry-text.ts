@@ -49,6 +49,8 @@ function commandText(command: DecodedCommand): string {
       return `close session ${command.sessionId}`;
     case "compact":
       return `compact before revision ${command.revision}`;
+    case "raiseRevision":
+      return `raise the revision to ${command.revision}, if there are no keys`;
     case "leaseGrant":
       return `grant lease ${command.leaseId} for ${command.ttlMs} ms`;
     case "leaseRevoke":
@@ -108,6 +110,7 @@ function operationsText(steps: readonly (BatchableChange | Operation)[]): string
 function operationText(step: BatchableChange | Operation): string {
   if ("transaction" in step) return transactionText(step.transaction);
   if (step.kind === "txn") return "txn";
+  if ("increment" in step) return `incr ${keyPreview(step.key)} by ${step.increment}`;
   if (step.kind === "put") return `put ${keyPreview(step.key)}=${preview(step.value)}`;
   return `${step.kind === "range" ? "get" : "del"} ${keyPreview(step.key)}`;
 }

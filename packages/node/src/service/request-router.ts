@@ -104,6 +104,7 @@ export class RequestRouter {
     Apply: (request, done, context) => this.#write(request, done, context),
     Query: (request, done, context) => this.#queries.query(request, done, context),
     Compact: (request, done, context) => this.#write(request, done, context),
+    RaiseRevision: (request, done, context) => this.#write(request, done, context),
     LeaseGrant: (request, done, context) => this.#write(request, done, context),
     LeaseRevoke: (request, done, context) => this.#write(request, done, context),
     LeaseKeepAlive: (request, done, { caller }) =>

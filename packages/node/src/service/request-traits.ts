@@ -214,6 +214,7 @@ const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<R
     auditDetail: ({ compactRevision }) => `before revision ${compactRevision}`,
     isEssential: true,
   },
+  RaiseRevision: { ...WRITE, auditDetail: ({ revision }) => `to ${revision}` },
   Apply: {
     ...DEFAULT_TRAITS,
     pendingBytes: pendingBytesWithFrame,

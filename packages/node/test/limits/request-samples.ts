@@ -32,6 +32,7 @@ export const SAMPLES: {
     transaction: { ...unconditional(read(only(KEY))), compare: [isAbsent(KEY)] },
   },
   Compact: { session: null, compactRevision: 1 },
+  RaiseRevision: { session: null, revision: 1 },
   Watch: watchOf(KEY),
   LeaseGrant: { ...LEASE, session: null, ttlMs: 60_000 },
   LeaseKeepAlive: LEASE,

@@ -25,6 +25,7 @@ const SAMPLES: Readonly<Record<ClientCommand["kind"], ClientCommand>> = {
   delete: { kind: "delete", key: bytes("a") },
   txn: txn(putStep("a")),
   compact: { kind: "compact", revision: 1 },
+  raiseRevision: { kind: "raiseRevision", revision: 1 },
   leaseGrant: { kind: "leaseGrant", leaseId: "a", ttlMs: 5000 },
   leaseKeepAlive: { kind: "leaseKeepAlive", leaseIds: ["a"] },
   leaseRevoke: { kind: "leaseRevoke", leaseId: "a" },
@@ -71,6 +72,7 @@ test("a user needs the right role to compact, run application commands or manage
     store.change({ kind: "grantRole", user: "ann", role });
     const commands = [
       SAMPLES.compact,
+      SAMPLES.raiseRevision,
       SAMPLES.application,
       { kind: "changeAccess", changes: [] } as const,
     ];
@@ -81,10 +83,10 @@ test("a user needs the right role to compact, run application commands or manage
     return allowed.map(({ kind }) => kind);
   };
   assert.deepEqual(["monitor", "backup", "faults"].flatMap(allowedBy), []);
-  assert.deepEqual(allowedBy("operator"), ["compact"]);
+  assert.deepEqual(allowedBy("operator"), ["compact", "raiseRevision"]);
   assert.equal(applied.length, 0);
   assert.deepEqual(allowedBy("application"), ["application"]);
-  assert.deepEqual(allowedBy("root"), ["compact", "application", "changeAccess"]);
+  assert.deepEqual(allowedBy("root"), ["compact", "raiseRevision", "application", "changeAccess"]);
   assert.equal(applied.length, 2);
 });
 

@@ -40,6 +40,7 @@ export const ALLOWED: Readonly<Record<Exclude<ClientRequest["type"], Open>, read
   Subscribe: MONITORS,
   Measure: MONITORS,
   Compact: ["operator"],
+  RaiseRevision: ["operator"],
   MoveLeader: ["operator"],
   FinishUpgrade: ["operator"],
   ChangeMembers: ["operator"],

@@ -107,7 +107,7 @@ export class SimSessionClient {
       else this.#onSessionOpened(sessionId);
     };
     this.#afterRandomDelay(this.#plan.requestTimeoutUs, () => finish(null));
-    const node = this.#random.pick(this.#cluster.nodes);
+    const node = this.#pickNode();
     this.#cluster.trace.record("open", node.id, this.#name);
     node.proposeInSession({ kind: "openSession", ttlMs: SESSION_TTL_MS }, null, (outcome) => {
       if (outcome.kind !== "applied" || outcome.result.kind !== "sessionOpened") {
@@ -149,8 +149,14 @@ export class SimSessionClient {
     });
   }
 
+  /** Mostly the leader. Otherwise a run would have time for only a few writes, and fewer retries. */
+  #pickNode() {
+    const leader = this.#random.chance(0.8) ? this.#cluster.leader() : null;
+    return leader ?? this.#random.pick(this.#cluster.nodes);
+  }
+
   #send(write: SessionWrite): void {
-    const node = this.#random.pick(this.#cluster.nodes);
+    const node = this.#pickNode();
     this.#cluster.trace.record("change key", node.id, this.#name);
     this.#afterRandomDelay(LATENCY_MEAN_US, () => {
       node.proposeInSession(write.command, write.session, (outcome) => {

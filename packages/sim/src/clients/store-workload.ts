@@ -1,5 +1,5 @@
 import type { RangeSelection } from "@quorate/wire";
-import { LIMITS } from "@quorate/wire";
+import { incrementOperation, LIMITS } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
 import type {
   KeyChange,
@@ -30,6 +30,7 @@ export const SMALL_LIMITS: RequestLimits = {
   operations: 12,
   leaseTtlMs: 4000,
 };
+const COUNTER_KEY = Uint8Array.from(Buffer.from("key-count"));
 const SESSIONLESS_WRITE_TYPES = ["Txn", "Compact", "LeaseGrant", "LeaseRevoke"] as const;
 
 /**
@@ -38,6 +39,7 @@ const SESSIONLESS_WRITE_TYPES = ["Txn", "Compact", "LeaseGrant", "LeaseRevoke"] 
  */
 export class StoreWorkload {
   readonly #generator: RequestGenerator;
+  readonly #random: SeededRandom;
 
   constructor(
     random: SeededRandom,
@@ -45,15 +47,21 @@ export class StoreWorkload {
     { keyCount }: Pick<SimulationPlan, "keyCount">,
     limits: Partial<RequestLimits> = SMALL_LIMITS,
   ) {
+    this.#random = random.fork("counter");
     this.#generator = new RequestGenerator(random, {
       store: createStoreView(model),
       keyCount,
-      limits,
+      limits: { ...limits, allowsIncrements: true },
     });
   }
 
   /** A random write command of any kind. It has no client session yet; the caller adds its own. */
   randomWrite(): KeyChange | StoreChange {
+    // An increment shows a second application, which most other writes hide.
+    if (this.#random.chance(0.25)) {
+      const success = [incrementOperation(COUNTER_KEY, this.#random.between(1, 9), null)];
+      return { kind: "txn", transaction: { compare: [], success, failure: [] } };
+    }
     return this.#generateCommand(["Put", "Delete", ...SESSIONLESS_WRITE_TYPES]);
   }
 

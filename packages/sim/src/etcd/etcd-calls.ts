@@ -14,6 +14,8 @@ import type { FrontEnd } from "./front-end.ts";
 import type { SimCall } from "./sim-call.ts";
 import type { WriteLedger } from "./write-ledger.ts";
 
+type EtcdChange = Exclude<StoreChange, { kind: "raiseRevision" }>;
+
 /** The only error after which etcd's clients assume that a write may have taken effect. */
 const TIMEOUT_MESSAGE = "etcdserver: request timed out";
 
@@ -62,7 +64,7 @@ export class CheckedCall {
    * server uses to deduplicate retries: each write in flight occupies one slot in that session, and
    * no slot may leak. Sends nothing if an identical earlier write may still take effect.
    */
-  async write(change: StoreChange): Promise<EtcdError | null> {
+  async write(change: EtcdChange): Promise<EtcdError | null> {
     const { ledger, testbed } = this.#context;
     const checkSessionSlotLeak = this.#frontEnd.beginWrite();
     const write = ledger.tryRegister(this.#clientName, change, (session) => {
@@ -160,7 +162,7 @@ export class CheckedCall {
     return null;
   }
 
-  async #send(change: StoreChange): Promise<Reply | EtcdError> {
+  async #send(change: EtcdChange): Promise<Reply | EtcdError> {
     const call = this.#call;
     switch (change.kind) {
       case "txn":

@@ -208,6 +208,8 @@ function contentKey(change: KeyChange | StoreChange): string {
       return JSON.stringify(toPlain(change.transaction), withSortedFields);
     case "compact":
       return `compaction at ${change.revision}`;
+    case "raiseRevision":
+      return `raise to ${change.revision}`;
     case "leaseGrant":
       return `grant of ${change.leaseId} for ${change.ttlMs} ms`;
     case "leaseRevoke":

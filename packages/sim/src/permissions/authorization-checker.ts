@@ -230,6 +230,7 @@ interface CommandAccess extends RequiredAccess {
 
 const REQUIRED_ROLES: Partial<Record<ClientCommand["kind"], string>> = {
   compact: "operator",
+  raiseRevision: "operator",
   changeAccess: "root",
 };
 

@@ -22,6 +22,8 @@ export interface RequestLimits {
   /** The most operations in one transaction, including nested ones. */
   readonly operations: number;
   readonly leaseTtlMs: number;
+  /** Whether transactions may have increments, which neither etcd nor release 0.8 knows. */
+  readonly allowsIncrements?: boolean;
 }
 
 /** The limits that a node enforces. */

@@ -1,5 +1,5 @@
 import type { Compare, CompareResult, Operation, PutOperation, Transaction } from "@quorate/wire";
-import { expandGuardedWrite } from "@quorate/wire";
+import { expandGuardedWrite, incrementOperation } from "@quorate/wire";
 import { validateTransaction } from "@quorate/node/internal/model/store/model-checks";
 import { drawList, pickWeighted } from "./complete.ts";
 import type { FieldGenerator } from "./request-parts.ts";
@@ -10,6 +10,8 @@ import { NO_BYTES } from "./request-parts.ts";
  * to this many times.
  */
 const ATTEMPTS_MAX = 8;
+const EDGE_AMOUNTS = [0, -1, -1000, Number.MAX_SAFE_INTEGER, Number.MIN_SAFE_INTEGER];
+const COUNTER_LIKE_VALUES = ["0", "7", "-7", "40", "-0", "07", "1e3", "1.5", " 1", `${2 ** 53}`];
 
 /**
  * Generates a random transaction. Its operations are chosen independently, so they can overlap in
@@ -18,6 +20,9 @@ const ATTEMPTS_MAX = 8;
  */
 export function drawTransaction(fields: FieldGenerator): Transaction {
   const { random } = fields;
+  if (fields.limits.allowsIncrements === true && random.chance(0.15)) {
+    return { compare: [], success: [drawCounterWrite(fields)], failure: [] };
+  }
   if (random.chance(0.02)) {
     return random.chance(0.5) ? drawAtOperationLimit(fields) : drawAtNestingLimit(fields);
   }
@@ -138,7 +143,9 @@ function drawOperation(fields: FieldGenerator, depth: number): Operation {
   const weights = { put: 5, deleteRange: 2, range: 2, txn: depth > 1 ? 1.5 : 0 };
   switch (pickWeighted<Operation["kind"]>(random, weights)) {
     case "put":
-      return drawPut(fields);
+      return fields.limits.allowsIncrements === true && random.chance(0.2)
+        ? drawCounterWrite(fields)
+        : drawPut(fields);
     case "deleteRange":
       return { kind: "deleteRange", ...fields.range(), prevKv: random.chance(0.4) };
     case "range":
@@ -146,6 +153,19 @@ function drawOperation(fields: FieldGenerator, depth: number): Operation {
     case "txn":
       return { kind: "txn", ...drawNested(fields, depth - 1) };
   }
+}
+
+/** Mostly an increment. Otherwise a put of a value that is, or nearly is, a counter. */
+function drawCounterWrite(fields: FieldGenerator): Operation {
+  const { random } = fields;
+  const counterKey = Buffer.from(`key-count-${random.below(2)}`);
+  const key = random.chance(0.8) ? Uint8Array.from(counterKey) : fields.key();
+  if (random.chance(0.1)) {
+    const value = Uint8Array.from(Buffer.from(random.pick(COUNTER_LIKE_VALUES)));
+    return { ...drawPut(fields), key, value, ignoreValue: false };
+  }
+  const by = random.chance(0.1) ? random.pick(EDGE_AMOUNTS) : random.between(1, 9);
+  return incrementOperation(key, by, random.chance(0.15) ? fields.lease() : null);
 }
 
 function drawPut(fields: FieldGenerator): PutOperation {

@@ -9,7 +9,11 @@ import { comparable } from "../../../node/test/kv/generated/comparable.ts";
 
 function generate(seed: number): ClientRequest[] {
   const store = { revision: 20, compactRevision: 5, recordOf: () => null };
-  const generator = new RequestGenerator(new SeededRandom(`seed ${seed}`), { store, keyCount: 4 });
+  const generator = new RequestGenerator(new SeededRandom(`seed ${seed}`), {
+    store,
+    keyCount: 4,
+    limits: { allowsIncrements: true },
+  });
   generator.observe({ type: "SessionReply", requestId: 0, sessionId: 77, ttlMs: 1000 });
   return Array.from({ length: 400 }, (_, at) =>
     at % 3 > 0 ? generator.next() : generator.control(),

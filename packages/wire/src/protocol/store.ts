@@ -82,6 +82,33 @@ export interface PutOperation {
   readonly prevKv: boolean;
 }
 
+/**
+ * A put whose value is the key's decimal value plus `increment`. Only a new key gets `lease`. Its
+ * response is the previous record, from which the client computes the sum.
+ */
+export interface IncrementOperation extends PutOperation {
+  readonly increment: number;
+}
+
+export function incrementOperation(
+  key: Uint8Array,
+  increment: number,
+  lease: LeaseId | null,
+): IncrementOperation {
+  const value = new Uint8Array(0);
+  const flags = { ignoreValue: false, ignoreLease: false, prevKv: true };
+  return { kind: "put", key, value, lease, ...flags, increment };
+}
+
+/** Whether either branch has an increment, at any depth. */
+export function hasIncrement({ success, failure }: Transaction): boolean {
+  return success.some(isOrHasIncrement) || failure.some(isOrHasIncrement);
+}
+
+function isOrHasIncrement(step: Operation): boolean {
+  return step.kind === "txn" ? hasIncrement(step) : "increment" in step;
+}
+
 export interface DeleteOperation extends KeyRange {
   readonly kind: "deleteRange";
   /** Return the deleted records. */
@@ -91,6 +118,7 @@ export interface DeleteOperation extends KeyRange {
 /** One step of a transaction. */
 export type Operation =
   | PutOperation
+  | IncrementOperation
   | DeleteOperation
   | (RangeSelection & { readonly kind: "range" })
   | (Transaction & { readonly kind: "txn" });

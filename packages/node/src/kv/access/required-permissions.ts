@@ -49,6 +49,7 @@ export function requiredPermissions(action: Action): RequiredPermission[] {
     case "leases":
       return [{ kind: "readAllLeases" }];
     case "compact":
+    case "raiseRevision":
       return [{ kind: "role", role: "operator" }];
     case "application":
     case "machine":

@@ -53,10 +53,11 @@ function isSimpleBranch(steps: readonly Operation[]): boolean {
   return steps.length <= (startsWithCountRead ? 2 : 1) && steps.every(isOneKeyAtCurrentRevision);
 }
 
-/** Whether the step addresses a single key at the current revision. */
+/** Whether the step addresses a single key at the current revision, and is no increment. */
 function isOneKeyAtCurrentRevision(step: Operation): boolean {
   if (step.kind === "range") return isOneKey(step) && step.revision === 0;
-  return step.kind === "put" || (step.kind === "deleteRange" && isOneKey(step));
+  if (step.kind === "put") return !("increment" in step);
+  return step.kind === "deleteRange" && isOneKey(step);
 }
 
 /**

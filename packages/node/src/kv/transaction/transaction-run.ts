@@ -8,7 +8,7 @@ import type {
   Transaction,
   TransactionAnswer,
 } from "@quorate/wire";
-import { LIMITS } from "@quorate/wire";
+import { hasIncrement, LIMITS } from "@quorate/wire";
 import type { Steps } from "../../ports/work.ts";
 import { hasFeature } from "../primitives/features.ts";
 import { isOneKey, type VersionVisitor } from "../mvcc/key-range.ts";
@@ -18,6 +18,7 @@ import type { Pacer } from "../mvcc/pace.ts";
 import { selectAll, SORT_WORK_PER_RECORD } from "../mvcc/range-reader.ts";
 import { checkRevision } from "../mvcc/revision-check.ts";
 import { satisfies } from "../mvcc/transaction-compare.ts";
+import { INVALID_COUNTER, resolveIncrement } from "./increment.ts";
 import { checkTransaction } from "./transaction-check.ts";
 import { TransactionDraft } from "./transaction-draft.ts";
 import { checkEstimatedCost } from "./transaction-estimate.ts";
@@ -89,6 +90,7 @@ export class TransactionRun {
   readonly #limits: CostLimits;
   readonly #evaluation: Steps<TransactionAnswer | StoreRefusal>;
   #result: TransactionAnswer | StoreRefusal | null = null;
+  #hasInvalidCounter = false;
 
   constructor(state: KvState, transaction: Transaction, start: RunStart) {
     this.start = start;
@@ -141,15 +143,14 @@ export class TransactionRun {
 
   *#run(transaction: Transaction): Steps<TransactionAnswer | StoreRefusal> {
     const { isRetry, revision } = this.start;
-    const validationRefusal = isRetry
-      ? null
-      : checkTransaction(transaction, this.#limits.operations);
+    const validationRefusal = isRetry ? null : this.#validate(transaction);
     if (validationRefusal !== null) return validationRefusal;
     const plan = yield* this.#plan(transaction);
     // If evaluating the conditions was cut short by the limit on scanned keys, the wrong branches
     // may have been chosen. Refuse before using them.
     const scanRefusal = this.#exceedsScanLimit ? checkCost(this.#cost, this.#limits) : null;
     if (scanRefusal !== null) return scanRefusal;
+    if (this.#hasInvalidCounter) return INVALID_COUNTER;
     const steps = flattenPlan(plan);
     if (isRetry) return this.#checkReads(steps) ?? (yield* this.#evaluate(plan));
     // Puts are checked first, because etcd reports their errors first.
@@ -164,6 +165,12 @@ export class TransactionRun {
     return (
       checkCost(this.#cost, this.#limits) ?? (yield* this.#checkLeaseKeyLimits(steps)) ?? answer
     );
+  }
+
+  #validate(transaction: Transaction): StoreRefusal | null {
+    const refusal = checkTransaction(transaction, this.#limits.operations);
+    if (refusal !== null || hasFeature(this.#state, "increment")) return refusal;
+    return hasIncrement(transaction) ? { code: "notUpgraded" } : null;
   }
 
   /**
@@ -207,7 +214,12 @@ export class TransactionRun {
     }
     const steps: (LeafOperation | Plan)[] = [];
     for (const step of succeeded ? transaction.success : transaction.failure) {
-      steps.push(step.kind === "txn" ? yield* this.#plan(step) : step);
+      if ("increment" in step) {
+        if (this.#chargeStepAndShouldYield()) yield;
+        const put = resolveIncrement(this.#store, step, this.start.revision);
+        if (put === null) this.#hasInvalidCounter = true;
+        else steps.push(put);
+      } else steps.push(step.kind === "txn" ? yield* this.#plan(step) : step);
     }
     return { succeeded, steps };
   }

@@ -77,6 +77,7 @@ export class SessionLedger {
       case "delete":
       case "txn":
       case "compact":
+      case "raiseRevision":
       case "leaseGrant":
       case "leaseRevoke": {
         if (command.session === null) return true;

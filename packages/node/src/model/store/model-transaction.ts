@@ -1,4 +1,4 @@
-import type { Compare, LogIndex, Operation, Transaction } from "@quorate/wire";
+import type { Compare, IncrementOperation, LogIndex, Operation, Transaction } from "@quorate/wire";
 import { validateTransaction } from "./model-checks.ts";
 import type { ModelSelection } from "./model-range.ts";
 import { applySelection } from "./model-range.ts";
@@ -26,6 +26,7 @@ export interface ModelTransactionAnswer {
 export interface TransactionContext {
   readonly compactRevision: number;
   readonly operationsMax?: number;
+  readonly allowsIncrements: boolean;
   isLeaseAlive(lease: string): boolean;
 }
 
@@ -41,9 +42,15 @@ export function transact(
 ): ModelTransactionAnswer | ModelRefusal {
   const validationRefusal = validateTransaction(transaction, context.operationsMax);
   if (validationRefusal !== null) return validationRefusal;
+  if (!context.allowsIncrements && stepsOf(transaction).some((step) => "increment" in step)) {
+    return refusal("notUpgraded");
+  }
   const { revision } = store;
   const steps = stepsToExecute(store, revision, transaction);
   const refusals = [
+    ...steps.map((step) =>
+      "increment" in step && sumOf(store, step) === null ? refusal("invalid") : null,
+    ),
     ...steps.map((step, at) => checkPut(store, step, steps.slice(0, at), context)),
     ...steps.map((step) => checkRange(revision, step, context)),
   ];
@@ -75,6 +82,20 @@ function stepsToExecute(
   );
 }
 
+/** The steps of both branches, at every depth. */
+function stepsOf({ success, failure }: Transaction): Step[] {
+  return [...success, ...failure].flatMap((step) => (step.kind === "txn" ? stepsOf(step) : [step]));
+}
+
+/** The key's value after the increment. Null if the increment is refused. */
+function sumOf(store: ModelStore, { key, increment }: IncrementOperation): ByteText | null {
+  const value = store.find(toByteText(key))?.value ?? "0";
+  if (!/^(?:0|-?[1-9]\d*)$/u.test(value)) return null;
+  const sum = BigInt(value) + BigInt(increment);
+  const fits = [BigInt(value), sum].every((number) => -(2n ** 53n) < number && number < 2n ** 53n);
+  return fits ? String(sum) : null;
+}
+
 function checkPut(
   store: ModelStore,
   step: Step,
@@ -83,6 +104,7 @@ function checkPut(
 ): ModelRefusal | null {
   if (step.kind !== "put") return null;
   const key = toByteText(step.key);
+  if ("increment" in step && store.find(key) !== null) return null;
   const needsExistingKey = step.ignoreValue || step.ignoreLease;
   // An earlier step may have deleted the key. Validation normally rejects a put and a delete of the
   // same key, but not if the delete's range is open-ended.
@@ -118,9 +140,7 @@ function run(
       case "put": {
         const key = toByteText(step.key);
         const before = store.find(key);
-        const value = step.ignoreValue ? (before?.value ?? "") : toByteText(step.value);
-        const lease = step.ignoreLease ? (before?.lease ?? null) : step.lease;
-        store.put(writePosition.index, writePosition.revision, { key, value, lease });
+        store.put(writePosition.index, writePosition.revision, { key, ...written(store, step) });
         return { kind: "put", prevKv: step.prevKv ? before : null };
       }
       case "deleteRange": {
@@ -135,6 +155,21 @@ function run(
     }
   });
   return { succeeded, responses };
+}
+
+/** The value and the lease that a put leaves its key with. */
+function written(
+  store: ModelStore,
+  step: Extract<Step, { kind: "put" }>,
+): Pick<ModelRecord, "value" | "lease"> {
+  const before = store.find(toByteText(step.key));
+  if ("increment" in step) {
+    return { value: sumOf(store, step) ?? "", lease: before === null ? step.lease : before.lease };
+  }
+  return {
+    value: step.ignoreValue ? (before?.value ?? "") : toByteText(step.value),
+    lease: step.ignoreLease ? (before?.lease ?? null) : step.lease,
+  };
 }
 
 function evaluateCompare(store: ModelStore, revision: number, compare: Compare): boolean {

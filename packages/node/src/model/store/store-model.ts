@@ -69,6 +69,7 @@ export class StoreModel {
    * - 6: the `markEtcdApi` command.
    * - 7: transactions of more than 128 operations.
    * - 8: each write records its time.
+   * - 12: increments, and raising the revision.
    */
   #formatVersion = 1;
   #clusterTimeMs = 0;
@@ -199,6 +200,7 @@ export class StoreModel {
         return takesEffect ? this.#changeKey(index, command) : null;
       case "txn":
       case "compact":
+      case "raiseRevision":
       case "leaseGrant":
       case "leaseRevoke":
         if (!takesEffect) return null;
@@ -251,13 +253,17 @@ export class StoreModel {
 
   #applyStoreCommand(
     index: LogIndex,
-    command: Extract<DecodedCommand, { kind: "txn" | "compact" | "leaseGrant" | "leaseRevoke" }>,
+    command: Extract<
+      DecodedCommand,
+      { kind: "txn" | "compact" | "raiseRevision" | "leaseGrant" | "leaseRevoke" }
+    >,
   ): ModelOutcome {
     switch (command.kind) {
       case "txn": {
         const answer = transact(this.#store, index, command.transaction, {
           compactRevision: this.#compactRevision,
           ...(this.#formatVersion < 7 ? {} : { operationsMax: LARGE_TXN_OPERATIONS_MAX }),
+          allowsIncrements: this.#formatVersion >= 12,
           isLeaseAlive: (id) => (this.#leases.get(id)?.endsAtMs ?? 0) > this.#clusterTimeMs,
         });
         return "kind" in answer ? answer : done({ kind: "txnAnswer", answer });
@@ -266,6 +272,14 @@ export class StoreModel {
         if (command.revision <= this.#compactRevision) return refusal("compacted");
         if (command.revision > this.revision) return refusal("futureRevision");
         this.#compactRevision = command.revision;
+        return done({ kind: "compacted" });
+      case "raiseRevision":
+        if (this.#formatVersion < 12) return refusal("notUpgraded");
+        if (command.revision > 2 ** 52) return refusal("invalid");
+        if (command.revision > this.revision && this.#store.findAll(ALL_KEYS_RANGE).length === 0) {
+          this.#store.revision = command.revision;
+          this.#compactRevision = command.revision;
+        }
         return done({ kind: "compacted" });
       case "leaseGrant": {
         const { leaseId: id } = command;

@@ -54,7 +54,7 @@ export function generateRun(random: SeededRandom, options: RunOptions): Generate
   const generator = new RequestGenerator(random.fork("requests"), {
     store: viewOfStore(leader.node.store),
     keyCount: random.pick([1, 2, 4, 12]),
-    limits: { valueBytes, operations: random.pick([24, 24, 24, 128]) },
+    limits: { valueBytes, operations: random.pick([24, 24, 24, 128]), allowsIncrements: true },
     favorsConditionalWrites: options.favorsConditionalWrites ?? false,
   });
   const replies: ClientReply[] = [];

@@ -29,6 +29,14 @@ export function asInteger(value: unknown, field: string): number {
   return value + 0; // -0 becomes 0
 }
 
+/** Like {@link asInteger}, but may also be negative. */
+export function asSignedInteger(value: unknown, field: string): number {
+  if (typeof value !== "number" || !Number.isSafeInteger(value)) {
+    throw badField(field, "an integer within ±(2^53 - 1)");
+  }
+  return value + 0;
+}
+
 /** Like {@link asInteger}, but also accepts null. */
 export function asIntegerOrNull(value: unknown, field: string): number | null {
   return value === null ? null : asInteger(value, field);

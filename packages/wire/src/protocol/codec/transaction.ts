@@ -5,6 +5,7 @@
  *
  *   compare      [target, result, key, rangeEnd, operand]
  *   put          [PUT, key, value, lease or null, ignoreValue, ignoreLease, prevKv]
+ *   increment    [INCREMENT, key, increment, lease or null]
  *   range        [RANGE, ...the twelve fields of a `RangeSelection`]
  *   deleteRange  [DELETE_RANGE, key, rangeEnd, prevKv]
  *   txn          [TXN, compare.length, success.length, failure.length]
@@ -17,8 +18,8 @@ import type {
   Transaction,
   TransactionAnswer,
 } from "../store.ts";
-import { COMPARE_RESULTS, rangeOperation } from "../store.ts";
-import { asBoolean, asBytes, asInteger, badField, orNull } from "./checks.ts";
+import { COMPARE_RESULTS, incrementOperation, rangeOperation } from "../store.ts";
+import { asBoolean, asBytes, asInteger, asSignedInteger, badField, orNull } from "./checks.ts";
 import type { Fields } from "./schema.ts";
 import { unpackFields } from "./body-reader.ts";
 import { packView } from "./body-writer.ts";
@@ -39,6 +40,8 @@ const PUT = 0;
 const RANGE = 1;
 const DELETE_RANGE = 2;
 const TXN = 3;
+/** Not a longer PUT, which release 0.8 would apply as a put of nothing. */
+const INCREMENT = 4;
 const COMPARE_TARGETS = ["version", "create", "mod", "value", "lease"] as const;
 const asCompareTarget = enumFromIndex(COMPARE_TARGETS);
 const asCompareResult = enumFromIndex(COMPARE_RESULTS);
@@ -74,7 +77,8 @@ function addOperation(steps: unknown[][], operation: Operation): void {
   switch (operation.kind) {
     case "put": {
       const { key, value, lease, ignoreValue, ignoreLease, prevKv } = operation;
-      steps.push([PUT, key, value, lease, ignoreValue, ignoreLease, prevKv]);
+      if ("increment" in operation) steps.push([INCREMENT, key, operation.increment, lease]);
+      else steps.push([PUT, key, value, lease, ignoreValue, ignoreLease, prevKv]);
       break;
     }
     case "range":
@@ -170,6 +174,12 @@ function readOperation(steps: StepReader, depth: number): Operation {
         ignoreLease: asBoolean(fields[5], `${field}.ignoreLease`),
         prevKv: asBoolean(fields[6], `${field}.prevKv`),
       };
+    case INCREMENT:
+      return incrementOperation(
+        asBytes(fields[1], `${field}.key`),
+        asSignedInteger(fields[2], `${field}.increment`),
+        asLeaseIdOrNull(fields[3], `${field}.lease`),
+      );
     case RANGE:
       return rangeOperation(decodeSelectionAt(fields, 1, field));
     case DELETE_RANGE: {

@@ -1,3 +1,4 @@
+import { hasIncrement } from "../store.ts";
 import type { AnsweredBy, ReplyOf, RequestOf, RequestRules } from "./definition.ts";
 import type { ErrorReply } from "./error-reply.ts";
 import * as REGISTRY from "./registry.ts";
@@ -32,6 +33,13 @@ export const CLIENT_REQUESTS: {
 
 /** That of the oldest supported release, which knows every request without a `level`. */
 const BASE_REQUEST_LEVEL = 3;
+const INCREMENT_LEVEL = 4;
+
+/** The request level that a node needs to decode `request`. */
+export function levelOfRequest(request: ClientRequest): number {
+  if (request.type === "Txn" && hasIncrement(request.transaction)) return INCREMENT_LEVEL;
+  return CLIENT_REQUESTS[request.type].level ?? 0;
+}
 
 /**
  * The version of the set of requests that this release supports. A node announces it as
@@ -39,5 +47,6 @@ const BASE_REQUEST_LEVEL = 3;
  */
 export const REQUEST_LEVEL = Math.max(
   BASE_REQUEST_LEVEL,
+  INCREMENT_LEVEL,
   ...Object.values(REGISTRY).map(({ level = 0 }) => level),
 );
