@@ -21,6 +21,8 @@ export interface DecodedKeys {
   readonly keys: readonly KeyWithLineNumber[];
   /** Messages for the user about how the input was interpreted, and what was skipped. */
   readonly notes: readonly string[];
+  /** For a dump of etcd: the highest revision that it names, or 0. */
+  readonly etcdRevision?: number;
 }
 
 /**

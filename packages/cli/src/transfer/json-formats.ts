@@ -108,7 +108,10 @@ export function decodeRecords(document: unknown): DecodedKeys {
  * has a value is accepted.
  */
 export function decodeEtcd(document: unknown, isFormatExplicit: boolean): DecodedKeys {
+  let etcdRevision = 0;
   if (isObject(document)) {
+    const { header } = document;
+    if (isObject(header)) etcdRevision = toRevision(header["revision"]);
     const unknownField = Object.keys(document).find((name) => !ETCD_FIELDS.includes(name));
     if (unknownField !== undefined) {
       throw notEtcdKeysError(`it has the field ${JSON.stringify(unknownField)}`);
@@ -117,22 +120,29 @@ export function decodeEtcd(document: unknown, isFormatExplicit: boolean): Decode
       if (toNumber(document["count"] ?? 0) > 0) {
         throw notEtcdKeysError("it has only the number of keys");
       }
-      return { keys: [], notes: ["the input has no keys: etcdctl found none"] };
+      return { keys: [], notes: ["the input has no keys: etcdctl found none"], etcdRevision };
     }
   }
-  const keys = decodeEntries(document, ({ key, value, lease }) =>
-    validatedKeyLine(
+  const keys = decodeEntries(document, ({ key, value, lease, mod_revision }) => {
+    etcdRevision = Math.max(etcdRevision, toRevision(mod_revision));
+    return validatedKeyLine(
       decodeBase64Field("key", key),
       decodeBase64Field("value", value ?? ""),
       toNumber(lease ?? 0) !== 0,
-    ),
-  );
+    );
+  });
   if (!isFormatExplicit && keys.length > 0 && keys.every(({ value }) => value.length === 0)) {
     throw ambiguousInputError("no key has a value: was the input written with --keys-only?", {
       etcd: "the values really are empty",
     });
   }
-  return { keys, notes: truncationNotes(document) };
+  return { keys, notes: truncationNotes(document), etcdRevision };
+}
+
+function toRevision(field: unknown): number {
+  const revision = toNumber(field ?? 0);
+  if (Number.isSafeInteger(revision + 1) && revision >= 0) return revision;
+  throw notEtcdKeysError("it has a revision that is no whole number below 2^53");
 }
 
 /** `Number` alone throws for an object that has a field named `toString`. */

@@ -55,7 +55,7 @@ test("quorate verify: an unknown fault or an invalid number is a usage error wit
 
 test("usage: every command has help with examples, exit 0", async (context) => {
   const names =
-    "up down ps kill stop start restart pause resume partition heal verify logs put get del ls txn watch lease lock elect compact status dash add-node remove-node member";
+    "up down ps kill stop start restart pause resume partition heal verify logs put get del incr ls txn watch lease lock elect compact status dash add-node remove-node member";
   for (const name of [...names.split(" "), "move-leader", "finish-upgrade", "check-history"]) {
     const { code, stdout } = await runIsolated(context, [name, "--help"]);
     assert.equal(code, 0, name);

@@ -70,6 +70,9 @@ testWithRelease(
       ),
     );
 
+    const incr = await site.run("incr", `${PREFIX}count`, "--timeout", "2s");
+    assert.match(incr.stderr, /not enabled yet/u);
+
     // The old version must be able to read everything that the new version stores and issues.
     const later = await site.addUser("later");
     const lease = await client.grantLease(600_000);

@@ -1,4 +1,3 @@
-import type { DeleteAnswer, ListAnswer, PutAnswer } from "@quorate/client/lib";
 import { decodeLines } from "@quorate/wire/text";
 
 import type { CommandLine } from "../../input/command-line.ts";
@@ -8,7 +7,11 @@ import { openInput } from "../../input/input-file.ts";
 import { jsonCount, type JsonValue } from "../../output/json.ts";
 import { previousRecordFields, recordFields } from "../../keys/record-json.ts";
 import { RecordPrinter } from "../../keys/record-printer.ts";
-import { type ParsedTxnStep, readTransaction } from "../../keys/transaction-text.ts";
+import {
+  type ParsedTxnStep,
+  readTransaction,
+  type TxnAnswer,
+} from "../../keys/transaction-text.ts";
 import { sendRequest } from "../../target/request.ts";
 
 const EXAMPLES = `
@@ -27,7 +30,8 @@ Examples:
 There are three parts, each ended by an empty line: conditions, requests to run if all conditions
 hold, and requests to run otherwise. A condition compares version, create, mod, value or lease
 using =, !=, < or >. If the second part is empty, the third must end with its empty line.
-Requests are get, put and del, with their usual flags. Double quotes allow escapes: "\\n", "\\xfc".
+Requests are get, put, del and incr, with their usual flags except --ttl. Double quotes allow
+escapes: "\\n", "\\xfc".
 
 Exit code 7: a condition was false, and the failure requests were applied.
 `;
@@ -39,7 +43,7 @@ interface TxnFlags {
 /** An executed request and its result. */
 interface ExecutedStep {
   readonly step: ParsedTxnStep;
-  readonly answer: PutAnswer | ListAnswer | DeleteAnswer;
+  readonly answer: TxnAnswer;
 }
 
 async function txn(
@@ -97,6 +101,9 @@ async function printAnswer(
       await recordPrinter.line("OK");
       await recordPrinter.records(answer.prevKv === null ? [] : [answer.prevKv]);
       break;
+    case "increment":
+      await recordPrinter.line(String(answer.value));
+      break;
     case "deleteRange":
       await recordPrinter.line(String(answer.deleted));
       await recordPrinter.records(answer.prevKvs);
@@ -115,6 +122,8 @@ function answerFields({ step, answer }: ExecutedStep): JsonValue {
   switch (answer.kind) {
     case "put":
       return { kind: "put", prevKv: previousRecordFields(answer.prevKv) };
+    case "increment":
+      return { kind: "increment", value: jsonCount(answer.value), created: answer.created };
     case "deleteRange": {
       const { kind, deleted, prevKvs } = answer;
       return { kind, deleted, prevKvs: prevKvs.map((record) => recordFields(record)) };
