@@ -186,7 +186,7 @@ function followerOptions(
   const names = requestedNames.length === 0 ? ["put-256"] : requestedNames;
   const workloads = WORKLOADS.filter((one) => names.includes(one.name));
   if (!workloads.every(isReplicated)) {
-    throw new UsageError("--follower measures writes; choose puts, txn or lock");
+    throw new UsageError("--follower measures writes; choose puts, txn, counter or lock");
   }
   const clone = resolveClone(name);
   if (clone !== null) return { theirs: clone.folder, theirName: clone.name, workloads };

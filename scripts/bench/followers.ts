@@ -37,7 +37,7 @@ export interface FollowerPlan {
 }
 
 export function isReplicated({ operation }: Workload): boolean {
-  return ["put", "txn", "lock"].includes(operation);
+  return ["put", "txn", "counter", "lock"].includes(operation);
 }
 
 /** The builds swap places after each round, because a leader always sends to the same follower first. */

@@ -73,6 +73,8 @@ export class Operations {
         return client.lock("lock").then((lock) => lock.release());
       case "txn":
         return this.#putIfAbsent(client, keyOf(number));
+      case "counter":
+        return client.increment("counter");
       case "list":
         return this.#list(client, endpoint);
       case "mixed":

@@ -18,6 +18,7 @@ export interface Workload {
     | "watch"
     | "lock"
     | "txn"
+    | "counter"
     | "create"
     | "list"
     | "mixed"
@@ -183,6 +184,8 @@ export const WORKLOADS: readonly Workload[] = [
   createWorkload("watch", `puts seen by ${WATCHERS} watchers`, "watch", [4, 16, 4000]),
   createWorkload("lock", "one lock, 16 contenders", "lock", [4, 16, 600]),
   createWorkload("txn", "compare-and-put transactions, 256 clients", "txn", [16, 256, 20_000]),
+  // etcd has no increment, so its clients loop on compare-and-put.
+  createWorkload("counter", "one counter, 16 clients", "counter", [4, 16, 4000]),
   // Only through etcd's API. A small ConfigMap takes about this many bytes.
   {
     ...createWorkload("create", "Kubernetes' creates, 256 clients", "create", [3, 256, 20_000]),

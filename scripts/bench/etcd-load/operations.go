@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -91,6 +92,8 @@ func request(by user, number int64) (err error) {
 		}
 	case "txn":
 		err = putIfAbsent(by.client, keyOf(number))
+	case "counter":
+		err = increment(by.client, "counter")
 	case "create":
 		if err = create(by.client, keyOf(number)); err == nil {
 			atomic.AddInt64(&unseenBytes, int64(len(value)))
@@ -162,6 +165,29 @@ func putIfAbsent(client *clientv3.Client, key string) error {
 		return errors.New("the key exists")
 	}
 	return err
+}
+
+// increment loops on compare-and-put. A failed attempt reads the key, so each costs one request.
+func increment(client *clientv3.Client, key string) error {
+	found, err := client.Get(ctx, key)
+	if err != nil {
+		return err
+	}
+	for kvs := found.Kvs; ; {
+		count, revision := 0, int64(0)
+		if len(kvs) > 0 {
+			revision = kvs[0].ModRevision
+			if count, err = strconv.Atoi(string(kvs[0].Value)); err != nil {
+				return err
+			}
+		}
+		reply, err := client.Txn(ctx).If(clientv3.Compare(clientv3.ModRevision(key), "=", revision)).
+			Then(clientv3.OpPut(key, strconv.Itoa(count+1))).Else(clientv3.OpGet(key)).Commit()
+		if err != nil || reply.Succeeded {
+			return err
+		}
+		kvs = reply.Responses[0].GetResponseRange().Kvs
+	}
 }
 
 // create is the transaction with which Kubernetes' API server stores a new object. It has a deadline.
