@@ -22,6 +22,7 @@ export class ScriptedNode {
   isMute = false;
   #listener: Listener | null = null;
   #port = 0;
+  #peers: readonly ScriptedNode[] = [];
   readonly #streams: Map<Connection, number> = new Map();
   readonly #ticks: NodeJS.Timeout;
 
@@ -48,6 +49,7 @@ export class ScriptedNode {
       role: "voter" as const,
     }));
     for (const node of nodes) {
+      node.#peers = nodes;
       node.status = { ...statusOf(node.id, ids), address: node.address, members };
     }
     return nodes;
@@ -88,8 +90,7 @@ export class ScriptedNode {
               this.tell({ type: "StreamEvents", events: this.past });
             }
           } else if (message.type === "Status") {
-            const { requestId } = message;
-            connection.send({ type: "StatusReply", requestId, status: this.status });
+            connection.send(this.#statusOf(message.requestId, message.member ?? this.id));
           } else if (message.type === "OpenSession") {
             const { requestId } = message;
             connection.send({ type: "SessionReply", requestId, sessionId: 1, ttlMs: 60_000 });
@@ -123,6 +124,16 @@ export class ScriptedNode {
     const listener = this.#listener;
     this.#listener = null;
     await listener?.close();
+  }
+
+  /** Like a real node, it fetches another member's status, unless that one is down or frozen. */
+  #statusOf(requestId: number, member: NodeId): ClientReply {
+    const node = member === this.id ? this : this.#peers.find(({ id }) => id === member);
+    if (node === this || (node !== undefined && node.#listener !== null && !node.isMute)) {
+      return { type: "StatusReply", requestId, status: node.status };
+    }
+    const refusal = { code: "invalid", outcome: "notApplied", message: "unreachable" } as const;
+    return { type: "ErrorReply", requestId, ...refusal, leaderId: null, leaderAddress: null };
   }
 
   #put(request: { requestId: number; key: Uint8Array; value: Uint8Array }): ClientReply {

@@ -5,11 +5,7 @@ import { findSimilarSetting, SETTINGS, findSetting } from "./settings.ts";
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 const PREFIX = "QUORATED_";
-/**
- * The variable for `--hold-upgrades`. Its prefix is deliberately `QUORATE_` instead of `QUORATED_`,
- * so that the variable can stay set for a node that runs release 0.2.0. That release lacks the
- * setting, and refuses to start if it sees an unknown `QUORATED_` variable.
- */
+/** The variable for `--hold-upgrades`. Deployments have it under this name, without the `D`. */
 const HOLD_UPGRADES_VARIABLE = "QUORATE_HOLD_UPGRADES";
 const BOOLEAN_BY_TEXT = new Map([
   ["true", true],

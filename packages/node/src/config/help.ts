@@ -22,7 +22,7 @@ Usage: quorated --name ID --data-dir DIR --cluster-id ID \\
 ${rows.map(([flag, description]) => `  ${flag.padEnd(width)}  ${description}`).join("\n")}
 
 Each setting, and --config, can also be a variable: QUORATED_DATA_DIR, QUORATED_SECURE=true.
-The variable for --hold-upgrades is QUORATE_HOLD_UPGRADES, which earlier versions ignore.
+The variable for --hold-upgrades is QUORATE_HOLD_UPGRADES.
 Flags override variables, which override the file.
 
 Examples:
