@@ -59,6 +59,9 @@ export {
   type HistoryOptions,
   type HistoryStream,
   type Holding,
+  type IncrementAnswer,
+  type IncrementChoices,
+  type IncrementOptions,
   type InvalidEntry,
   type InvalidValueOptions,
   type JsonChange,
@@ -735,6 +738,7 @@ declare const ERROR_DEFINITIONS: {
 };
 declare const ERROR_REASONS: readonly [
   "storeQuota",
+  "invalidCounter",
   "tooManyLeases",
   "leaseFull",
   "leaseDenied",
@@ -792,6 +796,7 @@ declare const ERROR_REPLY: Message<
     reason: Optional<
       | "handlerFailed"
       | "invalidCall"
+      | "invalidCounter"
       | "invalidTarget"
       | "leaseDenied"
       | "leaseFull"
@@ -995,6 +1000,25 @@ interface Identity {
   readonly validFromMs?: number;
   readonly expiresAtMs: number;
 }
+declare function increment(
+  key: ByteSource,
+  options?: OrDefault<IncrementChoices>,
+): Step<IncrementAnswer>;
+interface IncrementAnswer {
+  readonly kind: "increment";
+  readonly value: number;
+  readonly created: boolean;
+}
+interface IncrementChoices {
+  readonly by?: number;
+  readonly lease?: LeaseReference | null;
+}
+interface IncrementOperation extends PutOperation {
+  readonly increment: number;
+}
+interface IncrementOptions extends IncrementChoices, RequestOptions {
+  readonly ttlMs?: number;
+}
 interface InvalidEntry {
   readonly key: string;
   readonly error: InvalidValueError;
@@ -1080,6 +1104,7 @@ declare class KeySpace {
   revisionAt(time: Date, options?: OrDefault<RequestOptions>): Promise<number>;
   expiresInMs(key: ByteSource, options?: OrDefault<RequestOptions>): Promise<number | null>;
   put(key: ByteSource, value: ByteSource, options?: OrDefault<PutOptions>): Promise<PutResult>;
+  increment(key: ByteSource, options?: OrDefault<IncrementOptions>): Promise<number>;
   putIfAbsent(
     key: ByteSource,
     value: ByteSource,
@@ -1357,10 +1382,11 @@ type Of<D> =
         ? T
         : never;
 declare namespace op_d_exports {
-  export { deleteRange, list, put, txn };
+  export { deleteRange, increment, list, put, txn };
 }
 type Operation =
   | PutOperation
+  | IncrementOperation
   | DeleteOperation
   | (RangeSelection & { readonly kind: "range" })
   | (Transaction & { readonly kind: "txn" });

@@ -34,6 +34,6 @@ export async function restoreLeaseUntil(
   if (Date.now() + (ttlMs ?? 0) + END_TOLERANCE_MS >= expiresAtMs) return;
   throw new CommandError("failed", `lease ${leaseId} exists, and ends sooner than the input says`, {
     why: ["the imported keys would expire early"],
-    try: [`quorate lease revoke ${leaseId}   (deletes its keys), then repeat the import`],
+    try: [`quorate lease revoke ${leaseId}   (deletes its keys)`, "then repeat the import"],
   });
 }

@@ -233,11 +233,12 @@ test("600 slow long-polling queries block neither their connection nor the node'
 });
 
 test("when long-polling queries exceed the node's memory budget, memory stays bounded and every query is still answered", async (scene) => {
-  const memoryBudgetBytes = 2 * 1024 * 1024;
+  // With 2 MiB, the waiters leave room for one more request of this size only by chance.
+  const memoryBudgetBytes = 4 * 1024 * 1024;
   const { leader, client, add } = await start(scene, { memoryBudgetBytes });
   await add();
   const wait = (min: number) => client.query(new Uint8Array(50_000).fill(min), FOREVER);
-  const many = times(45, () => wait(3));
+  const many = times(90, () => wait(3));
   await scene.runFor(500);
   const late = wait(2);
   await scene.runFor(200);
@@ -249,7 +250,7 @@ test("when long-polling queries exceed the node's memory budget, memory stays bo
   await add();
   assert.equal((await scene.until(late))?.[0], 2);
   await add();
-  assert.equal((await scene.until(many)).size, 45);
+  assert.equal((await scene.until(many)).size, 90);
 });
 
 test("a cluster without a custom state machine rejects application queries immediately", async (scene) => {

@@ -124,7 +124,12 @@ test("http-listen: when the port is already in use, the node fails to start befo
 });
 
 test("http-listen: takes a port or an address", () => {
-  const node = { name: "a", "data-dir": "a", "cluster-id": "c", "initial-cluster": "a=a:1" };
+  const node = {
+    name: "a",
+    "data-dir": "a",
+    "cluster-id": "c",
+    "initial-cluster": "a=localhost:1",
+  };
   const parse = (value: unknown) => parseNodeConfig({ ...node, "http-listen": value }).httpListen;
   assert.deepEqual([7101, " 7101", "[::]:7101"].map(parse), ["7101", "7101", "[::]:7101"]);
   for (const value of [":7101", "host", "http://a:7101", 65_536, -1, 1.5, true, ""]) {
