@@ -106,25 +106,29 @@ test("docs/guides/embedding.md: the failover test example passes as plain JavaSc
 });
 
 test("docs/guides/embedding.md: three embedded nodes start, stop and restart with their data", async (context) => {
-  const { basePort, stateHome } = await LocalQuorate.prepare(context, 3);
+  const quorate = await LocalQuorate.prepare(context, 3);
+  const { basePort, stateHome } = quorate;
+  const key = join(stateHome, "cluster.key");
+  await quorate.succeed("key", "create", key, "--cluster-id", "quorate");
   const [, , source = "", ...others] = programsOf("docs/guides/embedding.md");
   assert.deepEqual(others, [], "a new example needs a test");
   const members = ["a", "b", "c"].map((id) =>
     source
       .replace(/^import .*$/mu, "")
       .replace('id: "a"', `id: "${id}"`)
+      .replace("/etc/service/cluster.key", key)
       .replace("/var/lib/service/quorate", join(stateHome, id)),
   );
   const program = `import { QuorateClient } from "quorate/client";
     ${/^import .*$/mu.exec(source)?.[0]}
     await Promise.all([${members.map((member) => `(async () => {${member}})()`).join(", ")}]);
-    const client = new QuorateClient({ endpoints: ["10.0.0.1:7001"], timeoutMs: 50_000 });
+    const client = new QuorateClient({ endpoints: ["10.0.0.1:7001"], credentials: "${key}", timeoutMs: 50_000 });
     console.log((await client.put("runs", "")).revision);
     await client.close();
     process.kill(process.pid, "SIGTERM");`;
-  for (const printed of ["1\n", "2\n"]) {
-    assert.deepEqual(await runApplication(context, program, basePort), [0, "", printed]);
-  }
+  const firstStart = `process.argv.push("bootstrap");\n${program}`;
+  assert.deepEqual(await runApplication(context, firstStart, basePort), [0, "", "1\n"]);
+  assert.deepEqual(await runApplication(context, program, basePort), [0, "", "2\n"]);
 });
 
 test("docs/guides/installing.md: the example import resolves to the client library", async (context) => {
