@@ -45,20 +45,24 @@ export class ForkCheck {
   /**
    * Returns a refusal if the peer's history has forked from this node's, or else null. The refusal
    * only rejects this connection: it does not tell the peer to stop taking part in Raft.
+   * @param isAdmitted whether `Admission` has accepted the peer.
    */
-  check(peer: Hello): HelloRefused | null {
+  check(peer: Hello, isAdmitted = false): HelloRefused | null {
     const { identity, store, driver } = this.#node;
     const forkRevision = findForkRevision(store, peer);
     // `origin` is an id that a cluster gets when it is created, and that changes at each restore.
-    // Unless both have the same origin, leave the refusal to the `Admission` class: the peer may
-    // belong to another cluster, and must not make this node exclude itself.
-    if (forkRevision === null || peer.origin === undefined) return null;
-    if (peer.origin !== driver.view().origin?.id) return null;
-    const forkDescription = `${peer.from} continues differently after revision ${forkRevision}`;
-    this.#stopIfOnLosingSide(
-      peer,
-      `${forkDescription}, and this node has reached ${store.revision}`,
-    );
+    // Unless both have the same origin, the peer may belong to another cluster. `Admission` then
+    // gives a more accurate reason, and the peer must not make this node exclude itself.
+    if (forkRevision === null || peer.origin !== driver.view().origin?.id) return null;
+    if (peer.origin !== undefined) {
+      const forkDescription = `${peer.from} continues differently after revision ${forkRevision}`;
+      this.#stopIfOnLosingSide(
+        peer,
+        `${forkDescription}, and this node has reached ${store.revision}`,
+      );
+    } else if (!isAdmitted) {
+      return null;
+    }
     const names = [identity.nodeId, peer.from].sort().join(" and ");
     return {
       type: "HelloRefused",

@@ -175,7 +175,8 @@ export class Handshakes {
       this.#refusalEvents.refusesInbound(hello.from, forkRefusal, true);
       return forkRefusal;
     }
-    const refusal = await this.#admission.check(hello);
+    const refusal =
+      (await this.#admission.check(hello)) ?? (isPeer ? this.#forkCheck.check(hello, true) : null);
     if (refusal === null) {
       const ownHello = this.hello(null, false);
       if (!isPeer) return wantsLineage(hello) ? this.#withEpochsAndPeers(ownHello) : ownHello;
@@ -215,7 +216,10 @@ export class Handshakes {
    */
   validateOutbound(hello: Hello): HelloRefused | null {
     this.#checkSuperseded(hello.from, hello);
-    const refusal = this.#forkCheck.check(hello) ?? this.#admission.checkOutbound(hello);
+    const refusal =
+      this.#forkCheck.check(hello) ??
+      this.#admission.checkOutbound(hello) ??
+      this.#forkCheck.check(hello, true);
     if (refusal !== null) return refusal;
     this.#node.upgradeHold.persistRequestedHold(hello);
     this.#node.participation.excludeSelfIfDataLost(hello);
@@ -244,7 +248,7 @@ export class Handshakes {
     // Check for a fork again. This node may have been too far behind to see the fork during the
     // handshake, and may have applied more entries since.
     const hello = this.#admittedHellos.get(from);
-    const forkRefusal = hello === undefined ? null : this.#forkCheck.check(hello);
+    const forkRefusal = hello === undefined ? null : this.#forkCheck.check(hello, true);
     if (forkRefusal !== null) {
       this.#node.transport.recheck((peer) => (peer.from === from ? forkRefusal : null));
       return false;

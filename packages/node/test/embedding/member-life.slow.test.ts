@@ -138,3 +138,26 @@ test("wiped members that formed a second cluster shut down when an original memb
   }
   assert.equal(survivor.failure, null);
 });
+
+test("two histories of a cluster whose third founder was late are never merged", async (t) => {
+  const members = await EmbeddedMembers.prepare(t, 3);
+  const write = async (ids: string[], key: string): Promise<void> => {
+    const nodes = await Promise.all(ids.map((id) => members.start(id, BOOTSTRAP)));
+    await nodes[0]?.client.put(key, "1", LONG_TIMEOUT);
+    for (const node of nodes) await node.caughtUp();
+    await Promise.all(nodes.map((node) => node.stop()));
+  };
+  await write(["a", "b"], "first");
+  members.wipe("b");
+  await write(["b", "c"], "second");
+
+  const nodes = await Promise.all([members.start("a"), members.start("c")]);
+  await until("a refusal", () =>
+    nodes.some((node) => JSON.stringify(node.status()).includes("committed different changes")),
+  );
+  const { found } = await nodes[1].client.get("second", {
+    consistency: "stale",
+    endpoint: nodes[1].address,
+  });
+  assert.equal(found?.text(), "1");
+});
