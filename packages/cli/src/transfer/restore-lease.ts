@@ -1,3 +1,4 @@
+import { isTtlLeaseId } from "@quorate/wire";
 import { abandonLease, type LeaseId, type QuorateClient, RequestError } from "@quorate/client/lib";
 
 import { CommandError } from "../shell/errors.ts";
@@ -34,6 +35,9 @@ export async function restoreLeaseUntil(
   if (Date.now() + (ttlMs ?? 0) + END_TOLERANCE_MS >= expiresAtMs) return;
   throw new CommandError("failed", `lease ${leaseId} exists, and ends sooner than the input says`, {
     why: ["the imported keys would expire early"],
-    try: [`quorate lease revoke ${leaseId}   (deletes its keys)`, "then repeat the import"],
+    try: [
+      `quorate lease revoke ${leaseId}${isTtlLeaseId(leaseId) ? " --force" : ""}   (deletes its keys)`,
+      "then repeat the import",
+    ],
   });
 }

@@ -79,13 +79,13 @@ export async function checkApplicationModule(path: string): Promise<void> {
   // application. JavaScript parses and links both before it evaluates either. So if the sentinel is
   // thrown, the application was linked successfully, but never ran.
   const [throwingModule, applicationUrl] = [
-    toDataUrl(`throw "${LINK_SUCCESS_SENTINEL}";`),
+    toDataUrl(`throw new Error("${LINK_SUCCESS_SENTINEL}");`),
     pathToFileURL(path).href,
   ];
   const source = `import ${JSON.stringify(throwingModule)}; import application from ${JSON.stringify(applicationUrl)};`;
   await withConfigError(path, "failed to load", LOAD_FAILURE_REMEDY, () =>
     import(toDataUrl(source)).catch((error: unknown) => {
-      if (error === LINK_SUCCESS_SENTINEL) return;
+      if (String(error) === `Error: ${LINK_SUCCESS_SENTINEL}`) return;
       const lacksExport = String(error).includes(`${applicationUrl}' does not provide an export`);
       throw lacksExport ? new Error(`it has no default export, such as ${EXPORT_EXAMPLE}`) : error;
     }),

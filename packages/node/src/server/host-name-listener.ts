@@ -128,7 +128,8 @@ export class HostNameListener {
         if (!isAddressUnavailable(error)) throw error;
       }
     }
-    return `the name resolves to ${ips.join(", ")}, which is not an address of this machine`;
+    const expected = isLoopbackHost(address.host) ? "a loopback address" : "an address";
+    return `the name resolves to ${ips.join(", ")}, which is not ${expected} of this machine`;
   }
 
   #scheduleRefresh(delayMs: number, listener: Listener): void {

@@ -1,5 +1,5 @@
 import { BUILT_IN_ROLES, type PermissionType } from "@quorate/wire";
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 
 import {
   accessNameArgument,
@@ -123,8 +123,11 @@ export function addRoleCommand({ program, runAction }: CommandLine): void {
       return changeAccessAndPrint(context, [change], `Role ${role} updated`);
     }),
   );
-  addRangeArguments(addRoleSubcommand("revoke-permission", "take a permission from a role")).action(
-    (role: string, key: string, end: string | undefined, flags: RangeFlags) =>
+  addRangeArguments(addRoleSubcommand("revoke-permission", "take a permission from a role"))
+    // So that the words of a grant also revoke it.
+    .addOption(new Option("--range").hideHelp())
+    .addOption(new Option("-y, --yes").hideHelp())
+    .action((role: string, key: string, end: string | undefined, flags: RangeFlags) =>
       runAction((context) => {
         const change = {
           kind: "revokePermission",
@@ -133,7 +136,7 @@ export function addRoleCommand({ program, runAction }: CommandLine): void {
         } as const;
         return changeAccessAndPrint(context, [change], `Permission is revoked from role ${role}`);
       }),
-  );
+    );
   addRoleSubcommand("delete", "delete a role, and take it from its users").action((role: string) =>
     runAction((context) =>
       changeAccessAndPrint(context, [{ kind: "deleteRole", role }], `Role ${role} deleted`),
