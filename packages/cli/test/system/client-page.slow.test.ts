@@ -7,6 +7,7 @@ import { programsOf } from "./manual.ts";
 
 /** What the examples print, in the order of the page. */
 const PRINTED = `{ port: 8080 } {"port":8080}
+1 0
 users/ann 2 true
 users/ann
 users/bob

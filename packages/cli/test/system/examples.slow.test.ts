@@ -66,9 +66,9 @@ function runTwiceOnOneCluster(context: TestContext, source: string): ReturnType<
   return runFile(join(folder, "two-runs.mjs"));
 }
 
-/** Two are state machines, which state-machine-page.slow.test.ts and job-queue.ts run. */
+/** Three are state machines, which state-machine-page.slow.test.ts and job-queue.ts run. */
 const isProgram = (name: string): boolean =>
-  name.endsWith(".ts") && !["ledger.ts", "jobs.ts"].includes(name);
+  name.endsWith(".ts") && !["ledger.ts", "seats.ts", "jobs.ts"].includes(name);
 
 // Rules: S30
 for (const file of readdirSync(EXAMPLES).filter(isProgram)) {

@@ -188,7 +188,7 @@ export class ClusterMonitor {
     // The subscriber may not know every member in a status that was polled, or relayed by another
     // node. Subscribe to those members too.
     const members = answer.kind === "answered" ? answer.status.members : [];
-    for (const member of members) this.#subscriber.follow(member.address, member.id);
+    for (const member of members) this.#subscriber.follow(member.address, member.id, true);
     this.#pendingNotification ??= setImmediate(() => {
       this.#pendingNotification = null;
       for (const listener of this.#listeners) listener();

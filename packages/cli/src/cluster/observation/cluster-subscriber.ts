@@ -48,6 +48,8 @@ interface Stream {
   readonly address: string;
   /** The id of the member that is expected at this address, or null if it is unknown. */
   readonly member: NodeId | null;
+  /** Whether only a member list names this address, and neither the user nor a local cluster. */
+  readonly isAdvertised: boolean;
   disconnectCount: number;
   subscription?: Pick<Subscription, "cancel">;
   reconnectTimer?: NodeJS.Timeout;
@@ -87,11 +89,11 @@ export class ClusterSubscriber {
    * Subscribes to the node at `address`, unless a subscription exists. `member` is the id of the
    * node expected there, if known.
    */
-  follow(address: string, member: NodeId | null): void {
+  follow(address: string, member: NodeId | null, isAdvertised = false): void {
     if (this.#isStopped) return;
     this.#options.onFollow?.(address, member);
     if (this.#streams.has(address)) return;
-    const stream = { address, member, disconnectCount: 0 };
+    const stream = { address, member, isAdvertised, disconnectCount: 0 };
     this.#streams.set(address, stream);
     this.#open(stream);
   }
@@ -130,7 +132,7 @@ export class ClusterSubscriber {
    * address that has led to theirs. Behind a tunnel, an advertised address belongs to another network.
    */
   #isOwnCluster(stream: Stream, { clusterId, origin }: NodeStatus): boolean {
-    if ((stream.cluster?.origin ?? null) !== null) return true;
+    if (!stream.isAdvertised || (stream.cluster?.origin ?? null) !== null) return true;
     const known = [...this.#streams.values()].flatMap(({ cluster }) => cluster ?? []);
     return (
       known.length === 0 ||
@@ -187,7 +189,7 @@ export class ClusterSubscriber {
   #followMembersAndReportDuplicates(source: Stream, members: NodeStatus["members"]): void {
     if (source.nodeId === undefined || sameMembers(source.members ?? [], members)) return;
     source.members = members;
-    for (const { address, id } of members) this.follow(address, id);
+    for (const { address, id } of members) this.follow(address, id, true);
     const memberAddresses = new Set(members.map(({ address }) => address));
     if (!memberAddresses.has(source.address)) return;
     for (const { address, nodeId } of this.#streams.values()) {
