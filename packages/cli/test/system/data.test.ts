@@ -34,3 +34,28 @@ test("quorate data: inspects a data directory only while the node is stopped, an
   assert.deepEqual(await once(damaged, "exit"), [8, null]);
   assert.deepEqual(readdirSync(temporary), [], "the copy of the database is gone");
 });
+
+test("quorate data: takes a stopped node's name or role, and shows keys only with --entries", async (context) => {
+  const quorate = await LocalQuorate.prepare(context, 1);
+  await quorate.up("-n", "1");
+  await quorate.succeed("put", "hello", "a\u001B[2Jb\nc");
+  await quorate.fail(9, "data", "inspect", "n1");
+  await quorate.succeed("kill", "n1");
+  await quorate.fail(3, "data", "inspect", "n9");
+  await quorate.fail(2, "data", "inspect", "n1", "--entries", "0");
+  for (const command of ["inspect", "verify"]) {
+    assert.doesNotMatch(await quorate.succeed("data", command, "n1", "-o", "json"), /hello/u);
+  }
+
+  const listed = await quorate.succeed("data", "inspect", "leader", "--entries", "100");
+  assert.match(listed, /^entries +1 +term 1 +no-op[^]*^ +\d+ +term 1 +put hello=a\S+b\S+c$/mu);
+  assert.ok(!listed.includes("\u001B"));
+  const { entries } = JSON.parse(
+    await quorate.succeed("data", "inspect", "n1", "--entries", "2", "-o", "json"),
+  ) as { entries: { index: string }[] };
+  const last = Number(/to entry (\d+) of/u.exec(listed)?.[1]);
+  assert.deepEqual(
+    entries.map(({ index }) => index),
+    [last - 1, last].map(String),
+  );
+});
