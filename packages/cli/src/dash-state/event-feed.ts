@@ -28,12 +28,16 @@ export interface FeedNote {
   readonly subject: NodeId | null;
   readonly severity: EventSeverity;
   readonly text: string;
+  /** Shown where `text` does not fit. */
+  readonly shortText?: string;
+  /** For a report of the demo load: the term that began with the failover. */
+  readonly failoverTerm?: number | undefined;
 }
 
 /** One line of the feed. Lines are in causal order: no line precedes its cause. */
 export interface FeedLine extends FeedNote {
-  /** Shown where `text` does not fit. */
-  readonly shortText?: string;
+  /** Whether it is drawn as the second row of the line before it. */
+  readonly continuesLineAbove?: boolean;
   /** Increases with each new line, and does not change when the line moves. */
   readonly number: number;
   /**
@@ -127,12 +131,12 @@ export function insertPastEvents(
  */
 export function appendNote(
   feed: readonly FeedLine[],
-  { subject, severity, text }: FeedNote,
+  note: FeedNote,
   atMs: number,
   origin: EventOrigin | null = null,
 ): readonly FeedLine[] {
   const defaults = { atMs, receivedMs: atMs, occurrenceCount: 1, committedRange: null, kind: null };
-  const extended = appendOrMergeLine(feed, { ...defaults, subject, severity, text, origin });
+  const extended = appendOrMergeLine(feed, { ...defaults, ...note, origin });
   return origin === null ? extended : inCausalOrder(extended);
 }
 
@@ -189,7 +193,7 @@ function appendOrMergeLine(feed: readonly FeedLine[], line: UnnumberedLine): rea
       (text === line.text || kind !== line.kind || severity !== line.severity),
   );
   const recentLine = feed[index];
-  return recentLine?.text === line.text
+  return recentLine?.text === line.text && recentLine.failoverTerm === line.failoverTerm
     ? feed.with(index, { ...recentLine, occurrenceCount: recentLine.occurrenceCount + 1 })
     : appendAndEvict(feed, line);
 }

@@ -38,6 +38,14 @@ interface Cause {
   readonly tookMs?: number;
 }
 
+/** How an election changes the feed. */
+interface Summary {
+  readonly rewrites: readonly (readonly [line: FeedLine, shownInstead: FeedLine])[];
+  readonly replaces: readonly FeedLine[];
+}
+
+const PLAIN_NOTE = { kind: null, severity: "warning", occurrenceCount: 1 } as const;
+
 /**
  * Replaces the steps of every decided election with one line. Those of an undecided election stay,
  * because they are all there is to tell.
@@ -46,29 +54,67 @@ export function sumUpElections(feed: readonly FeedLine[]): readonly FeedLine[] {
   const wins = feed.filter(({ kind, event }) => kind === "electionWon" && event !== undefined);
   const latest = wins.at(-1);
   if (latest === undefined) return feed;
-  const summaries = new Map(wins.map((win) => [win, sumUp(feed, win)]));
-  const replaced = new Set([...summaries.values()].flatMap(({ replaces }) => replaces));
+  const summaries = wins.map((win) => sumUp(feed, win));
+  const rewritten = new Map(summaries.flatMap(({ rewrites }) => rewrites));
+  const replaced = new Set(summaries.flatMap(({ replaces }) => replaces));
   const isDecided = (line: FeedLine): boolean =>
     ELECTION_STEPS.has(line.kind) &&
     Number(detail(line, "term")) <= termOf(latest) &&
     (line.kind !== "leaderChanged" || line.atMs - latest.atMs < FOLLOWS_WITHIN_MS);
-  return feed
-    .filter((line) => !replaced.has(line) && !isDecided(line))
-    .map((line) => summaries.get(line)?.line ?? line);
+  return withLoadBelowFailovers(
+    feed.flatMap(
+      (line) => rewritten.get(line) ?? (replaced.has(line) || isDecided(line) ? [] : line),
+    ),
+  );
 }
 
-function sumUp(feed: readonly FeedLine[], win: FeedLine) {
+/** Moves each report of the demo load to the failover that it is about. */
+function withLoadBelowFailovers(lines: readonly FeedLine[]): readonly FeedLine[] {
+  const isAbout = (report: FeedLine, line: FeedLine): boolean =>
+    line.kind === "electionWon" && report.failoverTerm === termOf(line);
+  const reports = lines
+    .filter(({ failoverTerm }) => failoverTerm !== undefined)
+    .filter((report) => lines.some((line) => isAbout(report, line)));
+  return lines
+    .filter((line) => !reports.includes(line))
+    .flatMap((line) => {
+      const report = reports.find((one) => isAbout(one, line));
+      return report === undefined ? line : [line, { ...report, continuesLineAbove: true }];
+    });
+}
+
+function sumUp(feed: readonly FeedLine[], win: FeedLine): Summary {
   const story = storyOf(feed, win);
   const cause = story === null ? null : causeOf(story);
   if (story === null || cause === null) {
     const text = win.text.replace(/ \(.*\)/u, "");
-    return { line: { ...win, text, shortText: text.replace(/ with .* votes/u, "") }, replaces: [] };
+    const line = { ...win, text, shortText: text.replace(/ with .* votes/u, "") };
+    return { rewrites: [[win, line]], replaces: [] };
   }
   const took = formatDuration(cause.tookMs ?? leaderlessMs(story));
+  const { replaces = [] } = cause;
+  const [firstSign] = replaces;
+  // If a node was started in between, one line would tell the cause only after that restart.
+  if (firstSign !== undefined && hasStartBetween(feed, firstSign, win)) {
+    const text = `leads term ${termOf(win)} after ${took} without a leader`;
+    const causeLine = { ...firstSign, ...PLAIN_NOTE, subject: story.old, text: cause.text };
+    const winLine: FeedLine = { ...win, severity: "warning", text };
+    return {
+      rewrites: [
+        [firstSign, causeLine],
+        [win, winLine],
+      ],
+      replaces,
+    };
+  }
   const text = `${cause.text}; ${win.subject} leads term ${termOf(win)} after ${took}`;
   const shortText = `${cause.text}; ${win.subject}, term ${termOf(win)}, ${took}`;
   const line: FeedLine = { ...win, subject: story.old, severity: "warning", text, shortText };
-  return { line, replaces: cause.replaces ?? [] };
+  return { rewrites: [[win, line]], replaces };
+}
+
+function hasStartBetween(feed: readonly FeedLine[], from: FeedLine, to: FeedLine): boolean {
+  return feed.slice(feed.indexOf(from), feed.indexOf(to)).some(({ kind }) => kind === "started");
 }
 
 /** Null if the winner knew of no leader, as in a first election or after its own restart. */

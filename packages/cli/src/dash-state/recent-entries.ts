@@ -31,6 +31,11 @@ export function isBookkeeping({ kind }: Pick<DescribedEntry, "kind">): boolean {
   return BOOKKEEPING.has(kind);
 }
 
+/** Whether the entry is a command that a user sent, as opposed to bookkeeping or a configuration. */
+export function isUsersEntry(entry: DescribedEntry): boolean {
+  return !isBookkeeping(entry) && entry.kind !== "members" && entry.kind !== "joint";
+}
+
 /**
  * Adds entries to the cache. `added` is the tail of the leader's log, so it replaces all cached
  * entries from its first index on.

@@ -9,6 +9,7 @@ import type { NodeLink } from "./node-link.ts";
 import { shownLinks } from "./observations.ts";
 import { hasAnyStatus } from "./evaluate-health.ts";
 import type { ClusterState } from "./cluster-state.ts";
+import { unwitnessedOutageStart } from "./outage-start.ts";
 import { type Timeline, backdateFirstRolePeriods } from "./timeline.ts";
 import { recentRate, type TrafficSample } from "./traffic.ts";
 
@@ -50,7 +51,7 @@ export interface NodeRow {
   readonly id: NodeId;
   readonly address: string;
   readonly condition: NodeCondition;
-  /** How long the node has been unavailable; null while it is live. */
+  /** How long the node has been unavailable. Null while it is live, or if nobody knows. */
   readonly unavailableForMs: number | null;
   /** Votes granted and needed, while a candidate. */
   readonly votes: { readonly granted: number; readonly needed: number } | null;
@@ -237,9 +238,10 @@ function describeOutage(
   if (lostLink === null) return { unavailableForMs: null, unavailabilityNote: null };
   // The link to an unavailable node may still be marked live. The dashboard also polls local
   // processes, and so can learn of a pause or exit before the link fails.
-  const lostAtMs = lostLink.linkState === "live" ? lostLink.lastMessageMs : lostLink.lostAtMs;
+  const seenAtMs = lostLink.linkState === "live" ? lostLink.lastMessageMs : lostLink.lostAtMs;
+  const lostAtMs = seenAtMs ?? unwitnessedOutageStart(state, lostLink);
   return {
-    unavailableForMs: nowMs - (lostAtMs ?? lostLink.sinceMs),
+    unavailableForMs: lostAtMs === null ? null : Math.max(0, nowMs - lostAtMs),
     unavailabilityNote: outageNote(state, lostLink, nowMs),
   };
 }

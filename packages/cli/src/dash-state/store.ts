@@ -423,6 +423,7 @@ function resetStateIfClusterRebuilt(
       origin: null,
       committedRange: null,
       event: undefined,
+      failoverTerm: undefined,
     })),
     samples: [],
     entries: new Map(),

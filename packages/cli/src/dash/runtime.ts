@@ -116,7 +116,10 @@ export class DashRuntime {
     if (this.#includesPastEvents && !this.#options.once) {
       dashboard.onChange(() => entryReader.fetchNewEntries());
     }
-    const load = new DemoLoad(() => this.#clusterClient.get());
+    const load = new DemoLoad(
+      () => this.#clusterClient.get(),
+      (note) => dashboard.dispatch({ kind: "note", note }),
+    );
     this.#demoLoad = load;
     dashboard.onChange(() => load.setRunning(dashboard.ui.isDemoLoadRunning));
     this.#timers.push(

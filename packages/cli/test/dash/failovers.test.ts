@@ -6,7 +6,7 @@ import { sumUpElections } from "../../src/dash-state/failovers.ts";
 import { frameLines } from "../../src/dash/screens/frame.ts";
 import { driven } from "./driven.ts";
 import { SimulatedElections } from "./simulated-elections.ts";
-import { eventOf, NOON, SyntheticCluster } from "./synthetic.ts";
+import { addressOf, eventOf, NOON, statusOf, SyntheticCluster } from "./synthetic.ts";
 
 /** Five nodes that follow n2 in term 7, and the steps of which a failover consists. */
 function watched() {
@@ -56,6 +56,67 @@ test("dashboard: one line tells a crash, and the page of events keeps its detail
   assert.deepEqual(events(), ["n2  crashed; n4 leads term 8 after 65 ms"]);
   press("3");
   assert.match(events().join("\n"), /peerRefused[^]*voteGranted[^]*electionWon/u);
+});
+
+test("dashboard: a crash is told before a restart that precedes the election", () => {
+  for (const restarted of ["n2", "n5"]) {
+    const { cluster, report, preVote, elect, events } = watched();
+    cluster.refuse("n2");
+    report("n4", "peerRefused", { peer: "n2" });
+    preVote("n4", "n2", "firstInOrder", 0);
+    cluster.pass(1935);
+    report(restarted, "started");
+    elect("n4", "n2");
+    assert.deepEqual(
+      events().map((line) => line.replace(/started \d+/u, "started")),
+      ["n2  crashed", `${restarted}  started`, "n4  leads term 8 after 2 s without a leader"],
+    );
+  }
+});
+
+test("dashboard: the demo load's report stays below its own failover, and never shows without it", () => {
+  const { cluster, press, report, crash } = watched();
+  const tell = (failoverTerm: number) => {
+    const text = `writes of term ${failoverTerm}`;
+    cluster.input({
+      kind: "note",
+      note: { subject: "load", severity: "info", text, failoverTerm },
+    });
+  };
+  const screen = () =>
+    frameLines(press(), { columns: 80, rows: 24 }, { colours: "none", ascii: false }).join("\n");
+  crash("n2", "n4");
+  report("n1", "snapshotTaken");
+  tell(8);
+  crash("n4", "n1");
+  tell(9);
+  for (let count = 0; count < 20; count += 1) {
+    assert.match(screen(), /n1 leads term 9 .*\n│ +└ writes of term 9/u);
+    assert.equal(
+      screen().includes("writes of term 8"),
+      /n4 leads term 8 .*\n│ +└ writes of term 8/u.test(screen()),
+    );
+    report("n1", "snapshotTaken");
+  }
+  press("3");
+  for (let count = 0; count < 2; count += 1) tell(10 + count);
+  assert.match(screen(), /load writes of term 10[^]*load writes of term 11/u);
+});
+
+test("dashboard: a node that died before it opened is down since its crash, or for an unknown time", () => {
+  const cluster = new SyntheticCluster(["n1", "n2", "n3"]);
+  const downForMs = () => cluster.view().rows[0]?.unavailableForMs;
+  cluster.end("n1", "refused", "connection refused");
+  assert.equal(downForMs(), null);
+  const { peers } = statusOf("n2", cluster.ids);
+  cluster.report(["n2"], { peers: peers.map((peer) => ({ ...peer, lastContactMs: 90_000 })) });
+  assert.equal(downForMs(), 90_000);
+  const closed = { kind: "peerDisconnected", details: { peer: "n1" } } as const;
+  cluster.events("n2", [eventOf(1, "lost n1", { ...closed, wallMs: NOON - 60_000 })], true);
+  assert.equal(downForMs(), 60_000);
+  const killed = { id: "n1", address: addressOf("n1"), state: "stopped", pid: null } as const;
+  cluster.input({ kind: "local", nodes: [{ ...killed, killedAtMs: NOON - 61_000 }] });
+  assert.equal(downForMs(), 61_000);
 });
 
 test("dashboard: a leader that was stopped is not said to have crashed", () => {

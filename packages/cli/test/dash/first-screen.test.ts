@@ -32,11 +32,52 @@ test("dashboard: a put entry is highlighted and stays visible among dimmed inter
   cluster.input({ kind: "entries", entries: ENTRIES });
   for (const size of SIZES) {
     const text = frameLines(press(), size, { colours: "256", ascii: false }).join("\n");
-    assert.ok(text.includes(paint.tone("dim", "7│7│")));
-    if (size.columns >= 120) assert.ok(text.includes(paint.term(7, "7 put", "solid")));
+    assert.ok(text.includes(paint.term(7, "7 put", "solid")));
     assert.ok(text.includes(paint.tone("bold", " entry 1044         put")));
-    assert.ok(text.includes(paint.tone("dim", " entries 1045–1047  bookkeeping")));
+    assert.ok(text.includes(paint.tone("dim", " entries 1045–1046  bookkeeping")));
+    assert.match(text, /entry 1047 +noop/u);
   }
+});
+
+/** Three nodes with these entries, of which each `noop` begins a term. Returns each node's boxes. */
+function boxesOf(kinds: string, size: (typeof SIZES)[number], n3Lacks = 0): string[] {
+  const { cluster, press } = driven({}, ["n1", "n2", "n3"]);
+  let term = 0;
+  const entries = kinds.split(" ").map((kind, at) => {
+    if (kind === "noop") term += 1;
+    return { index: at + 1, term, kind, text: kind === "put" ? "put hello=world" : kind };
+  });
+  for (const id of cluster.ids) {
+    const log = entries.slice(0, entries.length - (id === "n3" ? n3Lacks : 0));
+    const logTail = Array.from(
+      Map.groupBy(log, (entry) => entry.term),
+      ([ofTerm, { length }]) => ({ term: ofTerm, count: length }),
+    );
+    const indexes = { lastLogIndex: log.length, commitIndex: log.length, lastApplied: log.length };
+    cluster.report([id], { ...indexes, logTail, currentTerm: term, lastLogTerm: term });
+  }
+  cluster.input({ kind: "entries", entries });
+  return frameLines(press(), size, { colours: "none", ascii: false }).flatMap(
+    (line) => /[▸ ] n\d .*?(│.*┃)/u.exec(line)?.[1] ?? [],
+  );
+}
+
+test("dashboard: the first page folds bookkeeping, and keeps the latest write and no-op in sight", () => {
+  const [small, large] = [
+    { columns: 80, rows: 24 },
+    { columns: 120, rows: 40 },
+  ];
+  const failover = " noop beginEpoch maintain";
+  const readme = `noop members upgrade openSession put closeSession${failover}`;
+  assert.equal(boxesOf(readme, large)[0], "│1 no-op│…│1 hello=world│…│2 no-op│…┃");
+  assert.equal(boxesOf(readme, small)[0], "│…│1 hello=wor…│…│2│…┃");
+  const later = readme + failover.repeat(3) + " maintain".repeat(150);
+  assert.equal(boxesOf(later, small)[0], "│…│1 hello=wo…│…│5 │…┃");
+  // A fold does not hide that a log is shorter.
+  assert.deepEqual(boxesOf(readme, large, 1).slice(1), [
+    "│1 no-op│…│1 hello=world│…│2 no-op│…│…┃",
+    "│1 no-op│…│1 hello=world│…│2 no-op│…┃",
+  ]);
 });
 
 test("dashboard: a box keeps the end of a long key, and the first operation of several", () => {

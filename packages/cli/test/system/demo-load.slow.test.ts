@@ -35,6 +35,7 @@ test(
 
     terminal.press("X", "y");
     await terminal.shows(/e replays the election/u);
+    await terminal.shows(/crashed; .*\n.*slowest write .*; none lost or applied twice/u);
     const { revision } = await stored();
     await until(
       "writes through the new leader",
@@ -47,6 +48,12 @@ test(
     // The time axis covers only the sampled seconds, of which a busy machine adds a few.
     assert.match(readFileSync(picture, "utf8"), /-(?:6|8|10|12)s/u);
     assert.doesNotMatch(readFileSync(picture, "utf8"), /no requests/u);
+
+    // A frozen leader keeps its connections, so a write is sent to it, and must be sent again.
+    await quorate.succeed("start");
+    await quorate.succeed("pause", "leader");
+    await terminal.shows(/went silent; .*\n.*slowest write .*, [1-9]\d* retried, .*; none lost/u);
+    await quorate.succeed("resume");
 
     terminal.press("Space", "l");
     await terminal.shows(/FROZEN[^]*demo load stopped/u);

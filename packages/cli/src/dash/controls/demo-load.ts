@@ -1,5 +1,14 @@
-import { type Lease, type QuorateClient, RequestError } from "@quorate/client/lib";
+import { AsyncLocalStorage } from "node:async_hooks";
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
+import {
+  type Lease,
+  type QuorateClient,
+  RequestError,
+  type RequestRetryMessage,
+} from "@quorate/client/lib";
 import { scaleIfSlow } from "../../connection/connection-settings.ts";
+import type { FeedNote } from "../../dash-state/event-feed.ts";
+import { LoadTally } from "./load-tally.ts";
 
 /** Keys are `PREFIX/LEASE-ID/NUMBER`. The lease id is random, so no existing key is overwritten. */
 export const LOAD_PREFIX = "quorate-demo-load/";
@@ -25,6 +34,12 @@ const LEASE_TTL_MS = 10_000;
  */
 const requestOptions = (): { timeoutMs: number } => ({ timeoutMs: scaleIfSlow(1_000) });
 
+/** The client publishes each retry here, in the async context of the request's caller. */
+const RETRY_CHANNEL = "quorate:request:retry";
+
+/** Receives the report on each failover that the load has gone through. */
+type OnReport = (note: FeedNote) => void;
+
 /** One period of load, from its start to its stop. */
 class LoadRun {
   readonly #client: QuorateClient;
@@ -37,9 +52,19 @@ class LoadRun {
   #pendingLeaseGrant: Promise<void> | null = null;
   #inFlight = 0;
   #writeCount = 0;
+  readonly #tally = new LoadTally();
+  readonly #onReport: OnReport;
+  readonly #currentWrite = new AsyncLocalStorage<{ wasRetried: boolean }>();
+  readonly #onRetry = (message: unknown): void => {
+    const write = this.#currentWrite.getStore();
+    const { operation } = (message as RequestRetryMessage).request;
+    if (write !== undefined && operation === "put") write.wasRetried = true;
+  };
 
-  constructor(client: QuorateClient) {
+  constructor(client: QuorateClient, onReport: OnReport) {
     this.#client = client;
+    this.#onReport = onReport;
+    subscribe(RETRY_CHANNEL, this.#onRetry);
   }
 
   /**
@@ -48,12 +73,17 @@ class LoadRun {
    */
   async stop(): Promise<void> {
     clearInterval(this.#timer);
+    unsubscribe(RETRY_CHANNEL, this.#onRetry);
     this.#stopController.abort();
     await this.#pendingLeaseGrant;
     await this.#lease?.revoke(requestOptions()).catch(ignoreFailure);
   }
 
   async #writeThenRead(): Promise<void> {
+    if (this.#tally.hasFailedOver) {
+      if (this.#inFlight === 0) await this.#reportFailover();
+      return;
+    }
     const lease = this.#lease;
     if (lease === null || lease.signal.aborted) {
       this.#pendingLeaseGrant ??= this.#grantLease();
@@ -63,12 +93,38 @@ class LoadRun {
     this.#inFlight += 1;
     this.#writeCount += 1;
     const key = `${LOAD_PREFIX}${lease.id}/${String(this.#writeCount % KEY_COUNT).padStart(2, "0")}`;
-    const options = { ...requestOptions(), signal: this.#stopController.signal };
-    await this.#client
-      .put(key, String(this.#writeCount), { ...options, lease })
-      .then(() => this.#client.get(key, options))
-      .catch(ignoreFailure);
+    const [write, startMs] = [{ wasRetried: false }, performance.now()];
+    const result = await this.#currentWrite
+      .run(write, () =>
+        this.#client.put(key, String(this.#writeCount), { ...this.#options, lease }),
+      )
+      .then(
+        ({ term }) => ({ term }),
+        (error: unknown) => ({ outcome: asRequestError(error).outcome }),
+      );
+    this.#tally.add(lease.id, { ...write, ...result, tookMs: performance.now() - startMs });
+    if ("term" in result) await this.#client.get(key, this.#options).catch(ignoreFailure);
     this.#inFlight -= 1;
+  }
+
+  get #options(): { timeoutMs: number; signal: AbortSignal } {
+    return { ...requestOptions(), signal: this.#stopController.signal };
+  }
+
+  async #reportFailover(): Promise<void> {
+    this.#inFlight += 1;
+    const note = await this.#tally.report(
+      async (leaseId) => (await this.#readVersions(leaseId).catch(ignoreFailure)) ?? null,
+    );
+    this.#inFlight -= 1;
+    if (!this.#stopController.signal.aborted) this.#onReport(note);
+  }
+
+  async #readVersions(leaseId: string): Promise<number | null> {
+    const { kvs } = await this.#client.list({ prefix: `${LOAD_PREFIX}${leaseId}/` }, this.#options);
+    // A lease that has ended took its keys with it, which is no loss.
+    const isAlive = (await this.#client.leases(this.#options)).includes(leaseId);
+    return isAlive ? kvs.reduce((sum, { version }) => sum + version, 0) : null;
   }
 
   /**
@@ -89,22 +145,29 @@ class LoadRun {
  * effect.
  */
 function ignoreFailure(error: unknown): undefined {
+  asRequestError(error);
+}
+
+function asRequestError(error: unknown): RequestError {
   if (!(error instanceof RequestError)) throw error;
+  return error;
 }
 
 /** A few small writes and reads per second, so that an idle cluster has something to show. */
 export class DemoLoad {
   readonly #getClient: () => QuorateClient;
+  readonly #onReport: OnReport;
   #run: LoadRun | null = null;
   #pendingStops: Promise<unknown> = Promise.resolve();
   #isClosed = false;
 
-  constructor(getClient: () => QuorateClient) {
+  constructor(getClient: () => QuorateClient, onReport: OnReport) {
+    this.#onReport = onReport;
     this.#getClient = getClient;
   }
 
   setRunning(shouldRun: boolean): void {
-    if (shouldRun && !this.#isClosed) this.#run ??= new LoadRun(this.#getClient());
+    if (shouldRun && !this.#isClosed) this.#run ??= new LoadRun(this.#getClient(), this.#onReport);
     else if (this.#run !== null) {
       this.#pendingStops = Promise.all([this.#pendingStops, this.#run.stop()]).then(
         () => undefined,

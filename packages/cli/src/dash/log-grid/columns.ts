@@ -33,11 +33,11 @@ interface Style {
  * The width needed after the last column, for its right border and for the symbol that marks a
  * follower's nextIndex.
  */
-const TRAILING_WIDTH = 2;
-const ELLIPSIS_COLUMN_WIDTH = 2;
+export const TRAILING_WIDTH = 2;
+export const ELLIPSIS_COLUMN_WIDTH = 2;
 const SNAPSHOT_LABEL_WIDTH = "snapshot".length;
 
-/** A grid narrower than this shows only the entries' terms. */
+/** A grid narrower than this has no room to label a snapshot. */
 const TEXT_LABELS_MIN_WIDTH = 24;
 
 export function gridWidth(columns: readonly Column[]): number {
@@ -46,19 +46,17 @@ export function gridWidth(columns: readonly Column[]): number {
 
 /**
  * Columns for the newest entries up to `lastIndex`. Each cell covers `step` entries, and shows the
- * last of them.
+ * term of the last of them.
  */
 export function latestColumns(
   logs: readonly GridLog[],
-  window: { readonly lastIndex: number; readonly step: number; readonly detail: Detail },
+  { lastIndex, step }: { readonly lastIndex: number; readonly step: number },
   width: number,
 ): Column[] {
-  const { lastIndex, step } = window;
-  const detail = step > 1 || width < TEXT_LABELS_MIN_WIDTH ? "terms" : window.detail;
   const columns: Column[] = [];
   let spareWidth = width - TRAILING_WIDTH;
   for (let to = Math.ceil(lastIndex / step) * step; to > 0; to -= step) {
-    const column = columnAt(logs, to - step + 1, to, { detail, isPadded: false });
+    const column = columnAt(logs, to - step + 1, to, { detail: "terms", isPadded: false });
     spareWidth -= column.width + 1;
     if (spareWidth < (column.from > 1 ? ELLIPSIS_COLUMN_WIDTH : 0)) break;
     columns.unshift(column);
@@ -150,7 +148,7 @@ function rankIndexes(logs: readonly GridLog[], width: number): number[] {
   return [...new Set(groupsByPriority.flat())].filter((index) => index > 0);
 }
 
-function columnAt(logs: readonly GridLog[], from: number, to: number, style: Style): Column {
+export function columnAt(logs: readonly GridLog[], from: number, to: number, style: Style): Column {
   const margin = style.isPadded ? " " : "";
   const cells = logs.map((log) => {
     const index = Math.min(to, log.lastIndex);
@@ -176,15 +174,21 @@ function widthWithEllipses(columns: readonly Column[]): number {
 }
 
 /** Sorts the columns, and adds a "…" column for each run of indexes that is left out. */
-function withEllipsisColumns(logs: readonly GridLog[], columns: readonly Column[]): Column[] {
+export function withEllipsisColumns(
+  logs: readonly GridLog[],
+  columns: readonly Column[],
+): Column[] {
   return columns
     .toSorted((a, b) => a.from - b.from)
     .flatMap((column, at, sorted) => {
       const [from, to] = [(sorted[at - 1]?.to ?? 0) + 1, column.from - 1];
-      if (from > to) return [column];
-      const cells = logs.map(({ lastIndex, snapshotIndex }) =>
-        lastIndex < from || Math.min(to, lastIndex) <= snapshotIndex ? null : OMITTED_ENTRIES_CELL,
-      );
-      return [{ from, to, isFolded: true, width: ELLIPSIS_COLUMN_WIDTH - 1, cells }, column];
+      return from > to ? [column] : [ellipsisColumn(logs, from, to), column];
     });
+}
+
+export function ellipsisColumn(logs: readonly GridLog[], from: number, to: number): Column {
+  const cells = logs.map(({ lastIndex, snapshotIndex }) =>
+    lastIndex < from || Math.min(to, lastIndex) <= snapshotIndex ? null : OMITTED_ENTRIES_CELL,
+  );
+  return { from, to, isFolded: true, width: ELLIPSIS_COLUMN_WIDTH - 1, cells };
 }

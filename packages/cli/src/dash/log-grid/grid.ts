@@ -165,7 +165,8 @@ function nextIndexMarkX(
   commitX: number,
 ): number | null {
   const last = columns.at(-1);
-  if (nextIndex === null || last === undefined || last.from !== last.to) return null;
+  if (nextIndex === null || last === undefined) return null;
+  if (last.from !== last.to && !last.isFolded) return null;
   const next = columns.find(({ from }) => from === nextIndex);
   if (next === undefined && nextIndex !== last.to + 1) return null;
   const x = next?.x ?? rightBorder(last);

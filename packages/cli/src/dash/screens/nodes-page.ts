@@ -1,6 +1,7 @@
 import { stripVTControlCharacters } from "node:util";
 import type { FeedLine } from "../../dash-state/event-feed.ts";
 import { sumUpElections } from "../../dash-state/failovers.ts";
+import { isUsersEntry } from "../../dash-state/recent-entries.ts";
 import { diagramLines } from "../diagram/draw.ts";
 import { layOut } from "../diagram/layout.ts";
 import { liveScene } from "../diagram/live-scene.ts";
@@ -168,7 +169,11 @@ function stackedLayout(model: ScreenModel, size: ScreenSize, paint: Paint): read
 }
 
 function tableRows(model: ScreenModel, maxRows: number): TableRows {
-  return { rows: visibleRows(model, maxRows), selectedId: selectedIdOf(model) };
+  const { hasKeyboard, view } = model;
+  // Under load, commands would pass too quickly to be read in a narrow column.
+  const showsCommands =
+    hasKeyboard && !hasLoad(view.traffic) && [...view.logScale.entries.values()].some(isUsersEntry);
+  return { rows: visibleRows(model, maxRows), selectedId: selectedIdOf(model), showsCommands };
 }
 
 function selectedIdOf({ hasKeyboard, selected }: ScreenModel): string | null {
@@ -286,12 +291,20 @@ export function eventsPanel(
  * it stay visible. They get at most half of the rows, so that later events show too.
  */
 function lastLinesKeepingElections(feed: readonly FeedLine[], rows: number): readonly FeedLine[] {
+  const isSecondRow = (line: FeedLine | undefined): boolean => line?.continuesLineAbove === true;
   const kept = feed
     .filter(({ kind }) => kind === "electionWon")
     .filter(({ severity }, at, wins) => severity === "warning" || at === wins.length - 1)
-    .filter((_, at, wins) => wins.length - at <= rows / 2);
+    .flatMap((win) => {
+      const next = feed[feed.indexOf(win) + 1];
+      return next !== undefined && isSecondRow(next) ? [win, next] : [win];
+    })
+    .filter((_, at, lines) => lines.length - at <= rows / 2)
+    .filter((line, at) => at > 0 || !isSecondRow(line));
   const others = feed.filter((line) => !kept.includes(line)).slice(kept.length - rows);
-  return feed.filter((line) => kept.includes(line) || others.includes(line));
+  const isShown = (line: FeedLine | undefined): boolean =>
+    line !== undefined && (kept.includes(line) || others.includes(line));
+  return feed.filter((line, at) => isShown(line) && (!isSecondRow(line) || isShown(feed[at - 1])));
 }
 
 /**

@@ -15,14 +15,25 @@ export function eventLines(
 
 /** One event: time, glyph of its severity, node, sentence. */
 function eventLine(line: FeedLine, columns: number, paint: Paint): string {
+  if (line.continuesLineAbove === true) return continuationLine(line, columns, paint);
   const time = timeOfDay(line.atMs, "ms");
   const glyph = severityGlyph(line.severity);
   const times = line.occurrenceCount > 1 ? ` ×${line.occurrenceCount}` : "";
   const subject = padOrTruncate(printable(line.subject ?? CLUSTER_SUBJECT), subjectColumns(line));
   const available = columns - 1 - time.length - 3 - widthOf(subject) - 1;
-  const sentence = widthOf(line.text) > available ? (line.shortText ?? line.text) : line.text;
-  const text = truncate(printable(sentence) + times, Math.max(0, available));
+  const text = truncate(sentenceFor(line, available) + times, Math.max(0, available));
   return ` ${paint.tone("dim", time)} ${paint.tone(severityTone(line.severity), glyph)} ${paint.tone("bold", subject)} ${text}`;
+}
+
+function continuationLine(line: FeedLine, columns: number, paint: Paint): string {
+  const lead = "  └ ";
+  const available = Math.max(0, columns - lead.length);
+  const text = truncate(sentenceFor(line, available), available);
+  return paint.tone("dim", lead) + paint.tone(line.severity === "bad" ? "bad" : "plain", text);
+}
+
+function sentenceFor({ text, shortText = text }: FeedLine, columns: number): string {
+  return printable(widthOf(text) > columns ? shortText : text);
 }
 
 function subjectColumns(line: FeedLine): number {

@@ -1,6 +1,7 @@
 import { compactCount, padOrTruncate, printable, widthOf } from "../text/format.ts";
 import type { ClusterView, NodeRow } from "../../dash-state/select.ts";
 import { latestColumns } from "../log-grid/columns.ts";
+import { foldedColumns } from "../log-grid/folded-columns.ts";
 import { gridLines } from "../log-grid/grid.ts";
 import { legendFooter } from "../log-grid/legend.ts";
 import { entriesPerCell, logsFromStatuses } from "../log-grid/logs.ts";
@@ -84,12 +85,11 @@ export function logGridFromStatuses(
 ): ReturnType<typeof gridLines> & { readonly caption: string } {
   const logs = logsFromStatuses(rows, logScale);
   const entriesPerBox = entriesPerCell(logScale, width);
-  const detail = showsCommands ? "commands" : "terms";
-  const columns = latestColumns(
-    logs,
-    { lastIndex: logScale.lastIndex, step: entriesPerBox, detail },
-    width,
-  );
+  const { lastIndex } = logScale;
+  const columns =
+    showsCommands && entriesPerBox === 1
+      ? foldedColumns(logs, lastIndex, width)
+      : latestColumns(logs, { lastIndex, step: entriesPerBox }, width);
   const caption =
     entriesPerBox === 1 ? "a box shows an entry's term" : `a box is ${entriesPerBox} entries`;
   return { ...gridLines(logs, columns, width, paint), caption };

@@ -40,12 +40,17 @@ const DROP_ORDER = [
 /** The minimum width of the LOG column. */
 const LOG_MIN_WIDTH = 9;
 
+/** The width that the LOG column needs for a command, a no-op, and the folds around them. */
+const COMMANDS_LOG_WIDTH = 25;
+
 /**
  * The rows to show, and the selected node. Rows are sorted; if not all fit, the leader is first.
  */
 export interface TableRows {
   readonly rows: readonly NodeRow[];
   readonly selectedId: string | null;
+  /** Whether the LOG column shows the users' commands, for which other columns then make room. */
+  readonly showsCommands?: boolean;
 }
 
 /**
@@ -54,19 +59,27 @@ export interface TableRows {
  */
 export function nodeTable(
   view: ClusterView,
-  { rows, selectedId }: TableRows,
+  { rows, selectedId, showsCommands = false }: TableRows,
   layout: { readonly columns: number; readonly logShare: number },
   paint: Paint,
 ): ReturnType<typeof logGridFromStatuses> {
   const hasLog = layout.logShare > 0;
+  const isTight = hasLog && showsCommands;
   const reservedLogWidth = hasLog
-    ? Math.max(LOG_MIN_WIDTH, Math.floor(layout.columns * layout.logShare))
+    ? Math.max(
+        isTight ? COMMANDS_LOG_WIDTH : LOG_MIN_WIDTH,
+        Math.floor(layout.columns * layout.logShare),
+      )
     : 0;
-  const shownColumns = columnsThatFit(tableColumns(view.rows), layout.columns - reservedLogWidth);
-  const logWidth = hasLog ? Math.max(0, layout.columns - tableWidth(shownColumns) - 1) : 0;
+  const shownColumns = columnsThatFit(
+    tableColumns(view.rows, isTight),
+    layout.columns - reservedLogWidth,
+  );
+  const margin = isTight ? 0 : 1;
+  const logWidth = hasLog ? Math.max(0, layout.columns - tableWidth(shownColumns) - margin) : 0;
   const titles = shownColumns.map(({ title, width, align }) => padOrTruncate(title, width, align));
   const logTitle = hasLog ? "LOG" : "";
-  const grid = logGridFromStatuses(view, { rows }, logWidth, paint);
+  const grid = logGridFromStatuses(view, { rows, showsCommands: isTight }, logWidth, paint);
   const lines = [
     paint.tone("dim", padOrTruncate(`  ${titles.join(" ")} ${logTitle}`, layout.columns)),
     ...rows.map((row, at) => {
@@ -100,17 +113,18 @@ function logCell(log: string, row: NodeRow, width: number, paint: Paint): string
   return log;
 }
 
-function tableColumns(rows: readonly NodeRow[]): readonly Column[] {
+/** Unless `isTight`, ROLE has room to spare, so that the columns stay in place as roles change. */
+function tableColumns(rows: readonly NodeRow[], isTight: boolean): readonly Column[] {
   const autoWidthColumn = (title: string, min: number, max: number, text: Column["text"]): Column =>
     column(title, clampedWidth(rows.map(text), min, max), text);
   return [
     autoWidthColumn("NODE", 4, 12, (row) => row.id),
     autoWidthColumn("ADDRESS", 14, 21, (row) => printable(row.address)),
     {
-      ...autoWidthColumn("ROLE", 12, 19, (row) => formatNodeCondition(row, false)),
+      ...autoWidthColumn("ROLE", isTight ? 10 : 12, 19, (row) => formatNodeCondition(row, false)),
       tone: conditionTone,
     },
-    numericColumn("TERM", 5, (status) => status.currentTerm, false),
+    { ...numericColumn("TERM", 5, (status) => status.currentTerm, false), width: isTight ? 4 : 5 },
     column("VOTE", 5, (row) => markIfStale(row, row.status?.votedFor ?? "-")),
     numericColumn("COMMIT", 7, (status) => status.commitIndex),
     numericColumn("APPLIED", 7, (status) => status.lastApplied),
