@@ -58,6 +58,11 @@ test("lab: figure-7 shows a repeated AppendEntries, and says where Quorate diffe
     steps.map(({ sentence }) => sentence).join(),
     /nextIndex jumps back.*three ways.*skips a whole term.*advances nextIndex.*stores commitIndex/u,
   );
+  const nextIndexes = steps.map(({ frameAt }) =>
+    frameAt(1).scene.nodes[0]?.internals?.nextIndex?.get("n6"),
+  );
+  assert.deepEqual([...new Set(nextIndexes.filter((index = 11) => index < 11))], [8, 6]);
+  assert.match(steps.map(({ sentence }) => sentence).join(), /For n6 it goes to 8, .*Then to 6/u);
   // Which follower's rejection a step shows depends on the order of the replies.
   assert.match(
     steps.map(({ exchange }) => exchange?.rows).join(),

@@ -62,14 +62,14 @@ export const figure7: Story = {
       "n1 asks for votes. n4 and n5 refuse, because their logs are more up to date: a later last term, or the same one and more entries. But 4 votes of 7 are enough.",
       {
         captionAfterElection:
-          "Each AppendEntries names the entry before the new ones. A follower that lacks it rejects the message, and says where its log ends or its conflicting term begins. So n1's nextIndex jumps back until the logs match.",
+          "A follower rejects new entries if it lacks the one before them, and nextIndex jumps back from 11. For n6 it goes to 8, as that log ends at 7. Then to 6: n6's entry 7 is of term 4, and n1's term 4 ends at 5.",
       },
     );
     // Drop every reply in which n2 says that its log matches.
     await lab.gate("n2", { message: "AppendEntriesReply", index: 1 });
     await winElection(lab, "n1");
     lab.say(
-      "n1's nextIndex, the next entry to send to a follower, starts at 11. A rejection says where the follower's log ends, or where its conflicting term begins, so nextIndex jumps back: to 5 for n3, whose log ends at 4. For n7 it skips a whole term at a time: to 7, where term 3 begins, and then to 4.",
+      "n1's nextIndex, the next entry to send to a follower, starts at 11. A rejection says where the follower's log ends, or where its conflicting term begins, so nextIndex jumps back: to 5 for n3, whose log ends at 4. For n7 it skips a whole term at a time: to 7, where term 3 begins, and then to 4. For n6 it goes to 8, and then to 6, not 4: n1 has entries of the conflicting term 4 too, and continues after its last one.",
     );
     lab.say(
       "For each follower, n1 finds the last entry on which their logs agree. Whatever the follower has after that was never committed: a committed entry is on a majority, so n1 could not have won without it. The followers delete those entries:",

@@ -25,6 +25,8 @@ interface CrashScenario extends Omit<Story, "name" | "play"> {
   readonly voters: number;
   /** Whether the crashed leader's entry survives. */
   readonly entrySurvives: boolean;
+  /** Whether the story stops at n1's restart, to show what a crash keeps and what it loses. */
+  readonly showsRestartState?: true;
   /**
    * Sends the write and crashes n1. `index` is the log index that the write will have.
    *
@@ -68,6 +70,7 @@ const CRASH_SCENARIOS: readonly CrashScenario[] = [
       "A client sends x=2. n1 stores it, but its messages to the followers are lost. Then it crashes.",
     voters: 3,
     entrySurvives: false,
+    showsRestartState: true,
     async crashLeader(lab, index, sendWrite) {
       await lab.gate("n1", { message: "AppendEntries", index });
       sendWrite();
@@ -173,6 +176,38 @@ const CRASH_SCENARIOS: readonly CrashScenario[] = [
   },
 ];
 
+/** Restarts n1, whose log ends in an uncommitted x=2, and examines it before any peer reaches it. */
+async function restartUnheard(lab: StoryRunner): Promise<void> {
+  const before = lab.node("n1");
+  const gateRemovers = [await lab.gate("n2", { message: "AppendEntries", peer: "n1" })];
+  for (const id of ["n2", "n3"]) {
+    gateRemovers.push(await lab.gate(id, { message: "PreVoteReply", peer: "n1" }));
+  }
+  await lab.tell(
+    "n1 restarts, and hears from nobody yet. Figure 2's persistent state is on its disk: currentTerm, votedFor and the log. Without them it could vote twice in a term, or forget an entry that it had confirmed.",
+  );
+  await lab.start("n1");
+  const after = lab.node("n1");
+  lab.check(
+    `n1 has kept currentTerm ${before.currentTerm}, votedFor n1, and its log with the uncommitted x=2`,
+    after.currentTerm === before.currentTerm && after.votedFor === "n1" && logHasPut(after, "x=2"),
+  );
+  await lab.tell(
+    "Its volatile state is lost: its role, and a leader's nextIndex and matchIndex. In Figure 2, commitIndex and lastApplied also restart at 0. Quorate stores commitIndex, and applies the log up to it again.",
+  );
+  lab.check(
+    "n1 is no leader any more, knows of none, and has no nextIndex or matchIndex",
+    after.role !== "leader" &&
+      after.leaderId === null &&
+      after.peers.every(({ nextIndex, matchIndex }) => nextIndex === null && matchIndex === null),
+  );
+  await lab.tell(
+    "Now n1 hears from n2, and follows it. Its own x=2 was never committed, and conflicts with n2's log, so it is overwritten.",
+  );
+  for (const removeGate of gateRemovers) await removeGate();
+  await lab.quoteNodeEvent("n1", "entriesTruncated");
+}
+
 async function play(lab: StoryRunner, crash: CrashScenario): Promise<void> {
   const client = await startIdleCluster(lab, { voters: crash.voters });
   const index = await nextLogIndex(lab);
@@ -207,15 +242,11 @@ async function play(lab: StoryRunner, crash: CrashScenario): Promise<void> {
   await winElection(lab, "n2");
   await lab.until("the client gets a reply", () => writeOutcome !== "nothing");
   lab.check("the retry succeeds", writeOutcome === "done");
-  lab.say("n1 restarts and follows n2.");
-  const losesEntry = !crash.entrySurvives && logHasPut(lab.node("n1"), "x=2");
-  await lab.caption(
-    losesEntry
-      ? "n1 restarts and follows n2. Its own x=2 was never committed, and conflicts with n2's log, so it is overwritten."
-      : "n1 restarts and follows n2, which sends it what it has missed.",
-  );
-  await lab.start("n1");
-  if (losesEntry) await lab.quoteNodeEvent("n1", "entriesTruncated");
+  if (crash.showsRestartState === true) await restartUnheard(lab);
+  else {
+    await lab.tell("n1 restarts and follows n2, which sends it what it has missed.");
+    await lab.start("n1");
+  }
   await lab.untilCaughtUp("n2");
   await lab.showLogs();
   if (crash.entrySurvives) {
