@@ -85,3 +85,9 @@ for (const signal of ["SIGINT", "SIGKILL"] as const) {
     }
   });
 }
+
+test("help takes a command of two words, and suggests the right one after a slip", async (t) => {
+  const quorate = await LocalQuorate.prepare(t);
+  assert.match(await quorate.succeed("help", "lab", "run"), /^Usage: .* lab run /u);
+  assert.match((await quorate.fail(2, "help", "data", "insp")).stderr, /help data inspect$/mu);
+});

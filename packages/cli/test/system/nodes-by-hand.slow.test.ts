@@ -83,12 +83,12 @@ test(
   { skip },
   async (context) => {
     const help = execFileSync(process.execPath, [QUORATED, "--help"], { encoding: "utf8" });
-    const example =
-      help.split("\n\n").find((block) => block.includes("quorate init --endpoints")) ?? "";
+    const example = help.split("\n\n")[1] ?? "";
     const recipe = example.match(/(?<=^ {4}).*/gmu)?.join("\n") ?? "";
     const { quorate, terminals, ports } = await follow(context, recipe, (text, name) =>
       text.replaceAll(/n1(?= )/gu, name),
     );
+    await quorate.succeed("disk", "n1", "--slow", "1ms", "--endpoints", `127.0.0.1:${ports[0]}`);
     for (const [at, terminal] of terminals.entries()) {
       await crash(terminal);
       terminal.press("Up", "Enter");

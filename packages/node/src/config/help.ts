@@ -1,5 +1,21 @@
+import { existsSync } from "node:fs";
 import { wrapHelp } from "@quorate/wire/text";
 import { SETTINGS } from "./settings.ts";
+
+/** Three nodes on this machine. In a clone or a project, the programs are not on the PATH. */
+function recipe(): string {
+  const needsNpx =
+    process.env["npm_command"] === "exec" || existsSync("node_modules/.bin/quorated");
+  const npx = needsNpx ? "npx " : "";
+  return `  Start or restart n1, and likewise n2 and n3, each in its own terminal:
+    ${npx}quorated --name n1 --data-dir .quorate/hand/n1 \\
+      --cluster-id hand --auto-join --allow-faults \\
+      --initial-cluster n1=127.0.0.1:7201,n2=127.0.0.1:7202,n3=127.0.0.1:7203
+  When all three run, create the cluster once, then use it:
+    ${npx}quorate init --endpoints 127.0.0.1:7201
+    ${npx}quorate put greeting hello --endpoints 127.0.0.1:7201,127.0.0.1:7202
+    ${npx}quorate dash --endpoints 127.0.0.1:7201,127.0.0.1:7202`;
+}
 
 /** The text of `quorated --help`. */
 export function helpText(): string {
@@ -16,6 +32,9 @@ export function helpText(): string {
   const width = Math.max(...rows.map(([flag]) => flag.length));
   return wrapHelp(`quorated: runs one node of a Quorate cluster
 
+To experiment with three nodes on this machine:
+${recipe()}
+
 Usage: quorated --name ID --data-dir DIR --cluster-id ID \\
          --initial-cluster n1=HOST:PORT,…
 
@@ -28,14 +47,6 @@ Flags override variables, which override the file.
 Examples:
   Start or restart a node with the configuration that "quorate new" wrote:
     quorated --config /etc/quorate/quorate.json
-
-  Start or restart one of three nodes on this machine (likewise n2 and n3):
-    quorated --name n1 --data-dir ./n1 --cluster-id hand --auto-join \\
-      --initial-cluster n1=127.0.0.1:7201,n2=127.0.0.1:7202,n3=127.0.0.1:7203
-  When all three run, create the cluster once, then use it:
-    quorate init --endpoints 127.0.0.1:7201
-    quorate put greeting hello --endpoints 127.0.0.1:7201,127.0.0.1:7202
-    quorate dash --endpoints 127.0.0.1:7201,127.0.0.1:7202
 
   Restart the second of three nodes, with its settings in a file:
     quorated --config n2.json
