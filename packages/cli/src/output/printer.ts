@@ -5,7 +5,8 @@ import { visibleLines, visibleText } from "@quorate/wire/text";
 import type { Hints } from "../shell/hints.ts";
 import { type Painter, painterFor, TONE_CODES } from "./colors.ts";
 import { jsonDocument, jsonLine, type JsonValue } from "./json.ts";
-import { alignedTable, boxedTable, type Table, tabSeparated } from "./table.ts";
+import { boxedTable, fittedTable, type Table, tabSeparated } from "./table.ts";
+import { wrapProse } from "./wrap-prose.ts";
 
 export const OUTPUT_FORMATS = ["simple", "table", "json"] as const;
 export type OutputFormat = (typeof OUTPUT_FORMATS)[number];
@@ -13,6 +14,8 @@ export type OutputFormat = (typeof OUTPUT_FORMATS)[number];
 /** A destination for output: stdout, stderr, or an object that captures the output in a test. */
 export interface TextSink {
   readonly isTTY?: boolean;
+  /** The terminal's width. */
+  readonly columns?: number;
   write(chunk: string | Uint8Array): unknown;
 }
 
@@ -80,6 +83,22 @@ export class Printer {
     this.#options.stdout.write(`${terminalSafe(text, this.paint)}\n`);
   }
 
+  /** Like {@link line}, but a terminal gets it wrapped between words. Not for stored values. */
+  prose(text: string): void {
+    this.line(this.#wrap(text));
+  }
+
+  /** A terminal whose size is unknown reports 0. */
+  get #width(): number {
+    const { columns = 0 } = this.#options.stdout;
+    return this.isTerminal && columns > 0 ? columns : Infinity;
+  }
+
+  #wrap(text: string): string {
+    const commandPrefix = this.hints.rewriteHelp("quorate help").replace(/ help$/u, "");
+    return this.#width === Infinity ? text : wrapProse(text, this.#width, commandPrefix);
+  }
+
   /**
    * Prints a table. Omitted in JSON. When stdout is not a terminal, the `scripted` layout prints
    * tab-separated rows, while the `readable` layout keeps the headings and alignment.
@@ -96,7 +115,8 @@ export class Printer {
 
   #layOut(table: Table, layout: "scripted" | "readable"): string[] {
     if (this.format === "table") return boxedTable(table);
-    return this.isTerminal || layout === "readable" ? alignedTable(table) : tabSeparated(table);
+    if (!this.isTerminal && layout === "scripted") return tabSeparated(table);
+    return fittedTable(table, this.#width, (line) => this.#wrap(line));
   }
 
   /** Writes bytes to stdout unchanged. */

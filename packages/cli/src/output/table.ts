@@ -9,6 +9,8 @@ export interface Table {
 export interface TableColumn {
   readonly heading: string;
   readonly align?: "left" | "right";
+  /** Where the cells go if the terminal is too narrow. The last such column gives way first. */
+  readonly ifNarrow?: "belowRow" | "omitted";
 }
 
 /**
@@ -22,7 +24,7 @@ const DOUBLE_WIDTH_PATTERN =
  * A cell's width in terminal columns. No library is used for this, because loading one would take
  * longer than all of `quorate status`.
  */
-function widthOf(colouredText: string): number {
+export function widthOf(colouredText: string): number {
   const text = stripVTControlCharacters(colouredText);
   if (/^[ -~·–…→★✓✗]*$/u.test(text)) return text.length;
   const characters = [...new Intl.Segmenter().segment(text)];
@@ -50,12 +52,37 @@ function padCells(table: Table, widths: readonly number[], cells: readonly strin
 }
 
 /** For a terminal: a heading, then columns two spaces apart. */
-export function alignedTable(table: Table): string[] {
+function alignedTable(table: Table): string[] {
   const widths = columnWidths(table);
   const headings = table.columns.map((column) => column.heading);
   return [headings, ...table.rows].map((cells) =>
     padCells(table, widths, cells).join("  ").trimEnd(),
   );
+}
+
+/**
+ * Like {@link alignedTable}, but takes out the columns that may give way until the table fits in
+ * `width`. `wrap` breaks a line that is still too long.
+ */
+export function fittedTable(table: Table, width: number, wrap: (line: string) => string): string[] {
+  const without = (taken: readonly number[]): string[] => {
+    const isKept = (_: unknown, at: number): boolean => !taken.includes(at);
+    const rows = table.rows.map((cells) => cells.filter(isKept));
+    return alignedTable({ columns: table.columns.filter(isKept), rows });
+  };
+  const fits = (line: string): boolean => widthOf(line) <= width;
+  const taken = table.columns.reduceRight(
+    (others: readonly number[], { ifNarrow }, at) =>
+      ifNarrow === undefined || without(others).every(fits) ? others : [at, ...others],
+    [],
+  );
+  const below = taken.filter((at) => table.columns[at]?.ifNarrow === "belowRow");
+  const mayGiveWay = table.columns.some(({ ifNarrow }) => ifNarrow !== undefined);
+  return without(taken).flatMap((line, row) => {
+    const cells = below.map((at) => table.rows[row - 1]?.[at] ?? "").filter((cell) => cell !== "");
+    // A table that has no such column may hold stored values, which must not be changed.
+    return mayGiveWay ? [line, ...cells.map((cell) => `  ${cell}`)].map(wrap) : [line];
+  });
 }
 
 /** For pipes: tab-separated cells, without headings or truncation. */

@@ -213,3 +213,43 @@ test("progressDuring erases its progress text even if the work fails", async () 
   await assert.rejects(printer.progressDuring("reading", () => Promise.reject(new Error("no"))));
   assert.match(stderr.text, /^[^\n]*reading[^\n]*\r {9}\r$/u);
 });
+
+function printedOn(columns: number, print: (printer: Printer) => void): string[] {
+  const { printer, stdout } = printerOn(true, "simple");
+  Object.assign(stdout, { columns });
+  print(printer);
+  return stdout.text.trimEnd().split("\n");
+}
+
+test("a narrow terminal: prose is wrapped between words, but never within a command", () => {
+  const text = "n3 is down for now: quorate start n3 --wait; then wait.   Undo: quorate heal";
+  const wrapped = (columns: number) => printedOn(columns, (printer) => printer.prose(text));
+  assert.deepEqual(wrapped(30), [
+    "n3 is down for now:",
+    "  quorate start n3 --wait;",
+    "  then wait.",
+    "  Undo: quorate heal",
+  ]);
+  assert.deepEqual([wrapped(text.length), wrapped(0)], [[text], [text]]);
+  assert.deepEqual(
+    printedOn(30, (printer) => printer.line(text)),
+    [text],
+  );
+});
+
+test("a narrow terminal: only the columns that may give way leave the table, the last one first", () => {
+  const columns = [
+    { heading: "NODE" },
+    { heading: "SIZE", ifNarrow: "omitted" },
+    { heading: "NOTE", ifNarrow: "belowRow" },
+  ] as const;
+  const rows = [
+    ["n1", "7", ""],
+    ["n2", "8", "is paused"],
+  ];
+  const fitted = (width: number) => printedOn(width, (printer) => printer.table({ columns, rows }));
+  assert.deepEqual(fitted(21), ["NODE  SIZE  NOTE", "n1    7", "n2    8     is paused"]);
+  assert.deepEqual(fitted(20), ["NODE  SIZE", "n1    7", "n2    8", "  is paused"]);
+  assert.deepEqual(fitted(9), ["NODE", "n1", "n2", "  is", "  paused"]);
+  assert.equal(printedOn(5, (printer) => printer.table(TABLE)).length, 3);
+});

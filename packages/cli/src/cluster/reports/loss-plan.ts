@@ -28,7 +28,7 @@ export function printLossPlan(printer: Printer, report: ClusterReport): JsonValu
       `A membership change is in progress, so a majority of the old voters is needed too: ${oldVoters.join(" ")}.`,
     );
   }
-  printer.line(
+  printer.prose(
     `Voters: ${voters.join(" ")}. A majority is ${report.quorum} of ${report.voterCount}. Now: ${describeFaultTolerance(report)}.`,
   );
   const ifLost = report.nodes

@@ -67,11 +67,11 @@ export function processTable(
     columns: [
       { heading: "CLUSTER" },
       { heading: "NODE" },
-      { heading: "STATE" },
+      { heading: "STATE", ifNarrow: "belowRow" },
       { heading: "PID", align: "right" },
       { heading: "ADDRESS" },
       { heading: "UP" },
-      { heading: "DATA" },
+      { heading: "DATA", ifNarrow: "belowRow" },
     ],
     rows,
   };
@@ -90,7 +90,7 @@ export function startedNodesTable(
       { heading: "COMMIT", align: "right" },
       { heading: "ADDRESS" },
       { heading: "PID", align: "right" },
-      { heading: "DATA" },
+      { heading: "DATA", ifNarrow: "omitted" },
     ],
     rows: nodes.map((node) => {
       const report = reports.find((candidate) => candidate.id === node.id);

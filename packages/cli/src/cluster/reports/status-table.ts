@@ -21,9 +21,9 @@ const COLUMNS: readonly TableColumn[] = [
   { heading: "COMMIT", align: "right" },
   { heading: "LAST", align: "right" },
   { heading: "BEHIND", align: "right" },
-  { heading: "SNAPSHOT", align: "right" },
+  { heading: "SNAPSHOT", align: "right", ifNarrow: "omitted" },
   { heading: "LEADER" },
-  { heading: "NOTE" },
+  { heading: "NOTE", ifNarrow: "belowRow" },
 ];
 
 export const HEALTH_TONES: Readonly<Record<NodeHealth, Tone>> = {
