@@ -9,7 +9,7 @@ import type { OrDefault } from "../arguments/or-default.ts";
 import type { CallRequest } from "../connection/call-request.ts";
 import type { ClientCalls } from "../connection/client-calls.ts";
 import type { GetOptions } from "../connection/client-options.ts";
-import { callFailureError } from "../runtime/request-error.ts";
+import { callFailureError, RequestError } from "../runtime/request-error.ts";
 import { type ReadMode, parseReadMode } from "./range-options.ts";
 
 /** Options for querying the application, the custom state machine that the cluster runs. */
@@ -58,10 +58,18 @@ export async function queryApplication(
     );
     // Long polls do not count towards the client's limit on requests in flight. Many waiting
     // queries could otherwise block all other requests.
-    ({ answer } = await calls.callUnthrottled(
-      { timeoutMs: remainingWaitMs() + effectiveTimeoutMs(limits), signal: limits.signal },
-      { ...request, attemptTimeoutBaseMs: effectiveTimeoutMs(limits) },
-    ));
+    try {
+      ({ answer } = await calls.callUnthrottled(
+        { timeoutMs: remainingWaitMs() + effectiveTimeoutMs(limits), signal: limits.signal },
+        { ...request, attemptTimeoutBaseMs: effectiveTimeoutMs(limits) },
+      ));
+    } catch (error) {
+      // Other unthrottled calls run in the background. This one tells the program of the rebuild,
+      // so its next request need not.
+      const isRebuild = error instanceof RequestError && error.code === "historyChanged";
+      if (isRebuild) calls.takeUnreportedHistoryError();
+      throw error;
+    }
   }
   return answer;
 }

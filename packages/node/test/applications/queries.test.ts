@@ -257,3 +257,14 @@ test("a cluster without a custom state machine rejects application queries immed
   const { client } = scene.program("user", { endpoints: (await scene.cluster()).endpoints });
   await assert.rejects(scene.until(client.query("q", FOREVER)), /no custom state machine/u);
 });
+
+test("a waiting query reports a rebuild, and the next request does not", async (scene) => {
+  const { cluster, client, query, add } = await start(scene);
+  await add();
+  const waiting = assert.rejects(query(5, FOREVER), { code: "historyChanged" });
+  await scene.runFor(1000);
+  cluster.rebuildEmpty();
+  await scene.start(cluster);
+  await scene.until(waiting, 20_000);
+  assert.equal((await scene.until(client.get("a"))).found, null);
+});
