@@ -153,6 +153,7 @@ export const WATCH_RULES: readonly OptionRule[] = [
 
 export const MIRROR_RULES: readonly OptionRule[] = [
   ...SELECTION_RULES,
+  ...STALE_READ_RULES,
   aliasRule("json", "validator validate schema decode decoder parse"),
   unsupportedRule("onChange onPut onDelete callback handler", "read the changes with for await"),
   unsupportedRule(

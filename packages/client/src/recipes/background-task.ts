@@ -64,7 +64,7 @@ export class BackgroundTask<State extends string> implements ClientResource {
   #consecutiveFailures = 0;
   #hasSucceededOnce = false;
   /**
-   * Calls of `onStateChange` that are held back at startup. The application's listener may use the
+   * Calls of listeners that are held back at startup. The application's listener may use the
    * mirror or registration object, so it must not run before the application has received that
    * object. Null once the calls have been made.
    */
@@ -133,6 +133,12 @@ export class BackgroundTask<State extends string> implements ClientResource {
   reportFailure(error: Error): void {
     this.#setStateAndNotify(this.#options.failedState, error);
     this.recheckWaits();
+  }
+
+  /** Calls a listener of the application, but not before the application has the task's object. */
+  notify(callListener: () => void): void {
+    if (this.#deferredNotifications === null) callListener();
+    else this.#deferredNotifications.push(callListener);
   }
 
   /** Call after anything has changed that a wait may depend on. */
@@ -242,8 +248,7 @@ export class BackgroundTask<State extends string> implements ClientResource {
     this.#state = state;
     this.#lastError = error;
     if (!shouldNotify || !this.#hasSucceededOnce) return;
-    if (this.#deferredNotifications === null) this.#options.onStateChange(state, error);
-    else this.#deferredNotifications.push(() => this.#options.onStateChange(state, error));
+    this.notify(() => this.#options.onStateChange(state, error));
   }
 
   #flushNotifications(): void {

@@ -30,8 +30,8 @@ export interface Discovery<Value = string>
     AsyncIterable<readonly ServiceInstance<Value>[]>,
     AsyncDisposable {
   /**
-   * The instances, sorted by id. Instances with invalid values are left out. While the client is
-   * disconnected, this is the last known list.
+   * The instances, sorted by id. Instances with invalid values are left out, unless `onInvalid`
+   * has kept an earlier value. While the client is disconnected, this is the last known list.
    */
   readonly instances: readonly ServiceInstance<Value>[];
 }

@@ -12,6 +12,14 @@ import { shallowFrozenCopy, frozenCopy, readOnlyRecord } from "./read-only.ts";
  */
 export type Row<Value> = MirrorEntry<Value> | InvalidEntry;
 
+/** The entry that readers get for a row: the row itself, or the last valid one that it keeps. */
+export function validEntryOf<Value>(row: Row<Value> | undefined): MirrorEntry<Value> | undefined {
+  if (row === undefined || "value" in row) return row;
+  return row.lastValid as MirrorEntry<Value> | undefined;
+}
+
+type InvalidListener = (entry: InvalidEntry) => void;
+
 /**
  * Changes to the table: the new row for each row id, or `undefined` if the row is to be deleted. A
  * row's id is its key as a Latin-1 string.
@@ -29,10 +37,13 @@ export class MirrorTable<Value> {
    */
   readonly unreadChanges: Set<UnreadChanges<Value>> = new Set();
   readonly #decode: Decoder<Value>;
+  readonly #onInvalid: InvalidListener | null;
   readonly #rows = new Map<string, Row<Value>>();
   #cachedValidEntries: readonly MirrorEntry<Value>[] | null = null;
 
-  constructor(decode: Decoder<Value>) {
+  /** @param onInvalid unless null, is told of each invalid row, and keys keep their last valid value. */
+  constructor(decode: Decoder<Value>, onInvalid: InvalidListener | null) {
+    this.#onInvalid = onInvalid;
     this.#decode = decode;
   }
 
@@ -45,7 +56,9 @@ export class MirrorTable<Value> {
   }
 
   entries(): readonly MirrorEntry<Value>[] {
-    this.#cachedValidEntries ??= Object.freeze(this.#sorted().filter((row) => "value" in row));
+    this.#cachedValidEntries ??= Object.freeze(
+      this.#sorted().flatMap((row) => validEntryOf(row) ?? []),
+    );
     return this.#cachedValidEntries;
   }
 
@@ -62,7 +75,12 @@ export class MirrorTable<Value> {
     try {
       return frozenCopy({ key, value: await this.#decode(record), record });
     } catch (error) {
-      return shallowFrozenCopy({ key, error: error as InvalidValueError, record });
+      const invalid = { key, error: error as InvalidValueError, record };
+      // A reload may find that the key was deleted and created again, which ends its old value.
+      const isSameKey = existingRow?.record.createRevision === record.createRevision;
+      const lastValid =
+        this.#onInvalid !== null && isSameKey ? validEntryOf(existingRow) : undefined;
+      return shallowFrozenCopy(lastValid === undefined ? invalid : { ...invalid, lastValid });
     }
   }
 
@@ -95,6 +113,7 @@ export class MirrorTable<Value> {
     else this.#rows.set(id, row);
     this.#cachedValidEntries = null;
     for (const unread of this.unreadChanges) unread.recordChange(id, before, row);
+    if (row !== undefined && "error" in row) this.#onInvalid?.(row);
   }
 
   #sorted(): Row<Value>[] {
@@ -135,9 +154,14 @@ export class UnreadChanges<Value> {
 }
 
 function toMirrorEvent<Value>(before?: Row<Value>, after?: Row<Value>): MirrorEvent<Value> {
-  const previous = before !== undefined && "value" in before ? before.value : undefined;
+  const previous = validEntryOf(before)?.value;
   if (after === undefined) return { type: "delete", key: before?.key ?? "", previous };
   if ("value" in after) return { type: "put", ...after, previous };
+  // A slow reader must not miss a valid value that an invalid one has followed, and now keeps.
+  const kept = validEntryOf<Value>(after);
+  if (kept !== undefined && kept !== validEntryOf(before)) {
+    return { type: "put", ...kept, previous };
+  }
   return { type: "invalid", ...after, previous };
 }
 

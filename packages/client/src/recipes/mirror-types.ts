@@ -5,8 +5,8 @@ import type { InvalidValueError, Validator } from "./decoder.ts";
 /**
  * The state of a {@link Mirror}, which is a local copy of a set of keys.
  * - `current`: a node sends the changes as they happen, and the copy is at most 6 s old.
- * - `disconnected`: the copy may be outdated. The mirror is reconnecting, is catching up, or was
- * denied access.
+ * - `disconnected`: the copy may be outdated. The mirror is reconnecting, is catching up, was
+ * denied access, or awaits a quorum's confirmation of a stale load.
  * - `closed`: the copy is no longer updated.
  */
 export type MirrorState = "current" | "disconnected" | "closed";
@@ -18,6 +18,19 @@ export interface MirrorOptions<Value = unknown> {
    * classes within the result are kept as they are.
    */
   readonly json?: true | Validator<Value, unknown>;
+  /**
+   * With `"stale"`, any member can serve the first load, so that a service can start while the
+   * cluster has no quorum. The mirror is then `disconnected` until a quorum confirms its copy.
+   * Default: `"linearizable"`.
+   */
+  readonly consistency?: "linearizable" | "stale";
+  /** Implies `"stale"`, and limits how far behind the member that serves the first load may be. */
+  readonly maxStalenessMs?: number;
+  /**
+   * Called once for each invalid value, including those of the first load. With this option, such
+   * a key keeps the last valid value that the mirror has seen, until it is repaired or deleted.
+   */
+  readonly onInvalid?: (entry: InvalidEntry) => void;
   /** The timeout of each request that loads a page of keys, in ms. Default: the client's. */
   readonly timeoutMs?: number;
   /** Aborting it cancels the first load, or closes the mirror. */
@@ -44,11 +57,13 @@ export interface InvalidEntry {
   readonly key: string;
   readonly error: InvalidValueError;
   readonly record: StoredRecord;
+  /** What readers get instead. Only with the option `onInvalid`, and if the mirror has seen a valid value. */
+  readonly lastValid?: MirrorEntry<unknown>;
 }
 
 /**
- * A change to one key. `previous` is the key's old value, or undefined if the key was absent or its
- * value was invalid.
+ * A change to one key. `previous` is the key's old value, or undefined if the key was absent or had
+ * no valid value.
  */
 export type MirrorEvent<Value> = { readonly previous: Value | undefined } & (
   | ({ readonly type: "put" } & MirrorEntry<Value>)
@@ -81,7 +96,8 @@ export interface MirrorChangeStream<Value>
  * A local copy of a set of keys, with synchronous reads. It always equals the store at
  * {@link revision}, so reads with no `await` between them see all of a transaction or none of it.
  * It follows the store through failovers, restarts, compactions and restores until it is closed.
- * All readers get the same values, so these are read-only.
+ * All readers get the same values, so these are read-only. The one exception to equality is a value
+ * that the option `onInvalid` keeps.
  */
 export interface Mirror<Value = StoredRecord> extends AsyncDisposable {
   /**
@@ -96,7 +112,8 @@ export interface Mirror<Value = StoredRecord> extends AsyncDisposable {
   readonly state: MirrorState;
   /**
    * How stale the copy may be, in ms: it has every write that was acknowledged more than this long
-   * ago. This is an upper bound, and is usually below 3,000.
+   * ago. This is an upper bound, and is usually below 3,000. After a stale load it is Infinity,
+   * until a quorum confirms the copy.
    */
   readonly ageMs: number;
   /** Why the mirror is disconnected or closed. Null if it is current, or {@link close} was called. */
@@ -107,12 +124,12 @@ export interface Mirror<Value = StoredRecord> extends AsyncDisposable {
    * The value of `key`, which includes the prefix, or undefined if there is no such key.
    *
    * @throws RequestError `invalid` if the key is not among the mirrored ones, or an
-   *   {@link InvalidValueError}.
+   *   {@link InvalidValueError} if its value is invalid and `onInvalid` has kept no earlier one.
    */
   get(key: ByteSource): Value | undefined;
   /** Whether `key` exists, even with an invalid value. */
   has(key: ByteSource): boolean;
-  /** The keys with valid values, in key order. Later changes do not affect the array. */
+  /** The keys with valid or kept values, in key order. Later changes do not affect the array. */
   entries(): readonly MirrorEntry<Value>[];
   /** The keys with invalid values, in key order. */
   invalidEntries(): readonly InvalidEntry[];

@@ -23,7 +23,7 @@ import {
 import { type Keys, parseKeysArgument, rangeToKeys, toLatin1 } from "../values/keys.ts";
 import type { ClientDependencies } from "../locks/holder.ts";
 import { type Decoder, jsonDecoder, type Validator, toValidateFunction } from "./decoder.ts";
-import { UnreadChanges, MirrorTable, type Row } from "./mirror-table.ts";
+import { UnreadChanges, MirrorTable, type Row, validEntryOf } from "./mirror-table.ts";
 import type {
   InvalidEntry,
   Mirror,
@@ -35,12 +35,20 @@ import type {
 } from "./mirror-types.ts";
 import { BackgroundTask } from "./background-task.ts";
 import type { StackTimer } from "@quorate/wire/net";
+import type { GetOptions } from "../connection/client-options.ts";
 import type { CallContext } from "../connection/call.ts";
 import type { ClientPlatform } from "../runtime/client-platform.ts";
 import { JoinedSignal } from "../runtime/joined-signal.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
-const MIRROR_OPTIONS = [...CANCELLATION_OPTION_NAMES, "json", "onStateChange"];
+const MIRROR_OPTIONS = [
+  ...CANCELLATION_OPTION_NAMES,
+  "consistency",
+  "maxStalenessMs",
+  "json",
+  "onInvalid",
+  "onStateChange",
+];
 /**
  * How long the watch may take to open before the mirror reports itself as disconnected. A watch
  * that has never connected reports no error of its own.
@@ -56,6 +64,9 @@ const NO_END = "\0";
  * watch takes up to 2.5 s more to report that revision.
  */
 const FRESHNESS_LIMIT_MS = 6000;
+
+/** When a copy that no quorum has confirmed was last known to be up to date. */
+const NEVER: ClockReading = { atMs: -Infinity, uptimeOffsetMs: 0 };
 
 const DONE: IteratorReturnResult<undefined> = Object.freeze({ done: true, value: undefined });
 
@@ -81,6 +92,8 @@ export class LiveMirror<Value> implements Mirror<Value> {
   readonly #keys: Keys;
   readonly #isMirroredKey: (latin1Key: string) => boolean;
   readonly #limits: RequestLimits;
+  /** The options of the first load if any member may serve it; otherwise null. */
+  readonly #staleRead: GetOptions | null;
   readonly #table: MirrorTable<Value>;
   readonly #task: BackgroundTask<MirrorState>;
   readonly #age: MirrorAge;
@@ -115,7 +128,16 @@ export class LiveMirror<Value> implements Mirror<Value> {
       end === ""
         ? latin1Key === startKey
         : latin1Key >= startKey && (end === NO_END || latin1Key < end);
-    this.#table = new MirrorTable(decoderOption(passedOptions, defaultDecoder) as Decoder<Value>);
+    const { consistency, maxStalenessMs } = passedOptions.freshness();
+    this.#staleRead =
+      consistency === "stale" ? { maxStalenessMs: maxStalenessMs ?? Infinity } : null;
+    const onInvalid = listenerOption(passedOptions, "onInvalid");
+    this.#table = new MirrorTable(
+      decoderOption(passedOptions, defaultDecoder) as Decoder<Value>,
+      passedOptions.get("onInvalid") === null
+        ? null
+        : (entry) => this.#task.notify(() => onInvalid(entry)),
+    );
     this.#task = new BackgroundTask<MirrorState>(deps.calls, {
       taskName: "the mirror",
       failedState: "disconnected",
@@ -165,8 +187,9 @@ export class LiveMirror<Value> implements Mirror<Value> {
 
   get(key: ByteSource): Value | undefined {
     const row = this.#row(key);
-    if (row !== undefined && "error" in row) throw row.error;
-    return row?.value;
+    const entry = validEntryOf(row);
+    if (entry === undefined && row !== undefined && "error" in row) throw row.error;
+    return entry?.value;
   }
 
   has(key: ByteSource): boolean {
@@ -227,8 +250,11 @@ export class LiveMirror<Value> implements Mirror<Value> {
     const { calls, reads } = this.#deps;
     const { signal } = this.#task;
     const { lineage } = calls.context.nodes;
-    const readStartedAt = readClock(calls.context.platform);
-    const records = reads.range(this.#keys, toRequestOptions({ ...this.#limits, signal }));
+    // A reload always needs a quorum, so that a member that is far behind cannot replace the copy.
+    const staleRead = this.#lineage === null ? this.#staleRead : null;
+    const upToDateAt = staleRead === null ? readClock(calls.context.platform) : NEVER;
+    const limits = toRequestOptions({ ...this.#limits, signal });
+    const records = reads.range(this.#keys, { ...limits, ...staleRead });
     const rows = new Map<string, Row<Value>>();
     for await (const record of records) {
       rows.set(toLatin1(record.key), await this.#table.decodeRow(record));
@@ -241,10 +267,10 @@ export class LiveMirror<Value> implements Mirror<Value> {
     }
     this.#lineage = lineage;
     this.#catchUpRevision = 0;
-    this.#age.recordLoad(lineage, readStartedAt);
+    this.#age.recordLoad(lineage, upToDateAt);
     this.#revision = records.revision;
     // Reporting success makes `start()` resolve. Always report it after the first load, even if
-    // loading took longer than `FRESHNESS_LIMIT_MS`.
+    // it was stale or took longer than `FRESHNESS_LIMIT_MS`: the next line corrects the state.
     if (!this.#task.hasSucceededOnce) this.#task.reportSuccess("current");
     this.#updateState();
     this.#task.recheckWaits();
@@ -304,7 +330,10 @@ export class LiveMirror<Value> implements Mirror<Value> {
     if (this.#age.checkFreshness()) {
       if (task.state !== "current") task.reportSuccess("current");
     } else if ((task.error as RequestError | null)?.code !== "tooStale") {
-      const message = `the mirror was last known to be up to date more than ${this.#age.limitMs} ms ago: its node, the cluster or this program is slow`;
+      const message =
+        this.#age.ms === Infinity
+          ? "the mirror has one member's copy of the keys, which no quorum has confirmed yet"
+          : `the mirror was last known to be up to date more than ${this.#age.limitMs} ms ago: its node, the cluster or this program is slow`;
       task.reportFailure(new RequestError("tooStale", "notApplied", { message }));
     }
   }
@@ -372,10 +401,10 @@ class MirrorAge {
     return this.#nodes.paced(FRESHNESS_LIMIT_MS);
   }
 
-  /** Records that the mirror was loaded by a linearizable read, which began at `readStartedAt`. */
-  recordLoad(lineage: PinnedLineage, readStartedAt: ClockReading): void {
+  /** Records a load that has every write which was acknowledged before `upToDateAt`. */
+  recordLoad(lineage: PinnedLineage, upToDateAt: ClockReading): void {
     this.stop();
-    this.#lastUpToDateAt = readStartedAt;
+    this.#lastUpToDateAt = upToDateAt;
     this.#recentReads = RecentLinearizableReads.forLineage(lineage);
   }
 
