@@ -7,7 +7,14 @@ import {
 import { dialerFor } from "@quorate/client/credentials";
 import { Dialer } from "@quorate/wire/net";
 
-import { connectionSettings, warnOfMixedClusters, markClusterSlow } from "./connection-settings.ts";
+import { CommandError } from "../shell/errors.ts";
+import {
+  connectionSettings,
+  warnOfMixedClusters,
+  markClusterSlow,
+  onlyEndpoints,
+  permittedEndpoints,
+} from "./connection-settings.ts";
 
 /**
  * Creates a client; all clients of the CLI come from here. It uses the credentials resolved for the
@@ -24,11 +31,21 @@ export function connect({
     onSlow: markClusterSlow,
     isInteractive,
   };
-  return new QuorateClient({ clientName: "quorate", ...settings, ...options }, platform);
+  const limit =
+    onlyEndpoints() === null
+      ? {}
+      : { endpoints: permittedEndpoints(options.endpoints ?? []), endpointsOnly: true };
+  return new QuorateClient({ clientName: "quorate", ...settings, ...options, ...limit }, platform);
 }
 
 class TargetDialer extends Dialer {
   override dial(...[options]: Parameters<Dialer["dial"]>): ReturnType<Dialer["dial"]> {
+    if (onlyEndpoints()?.includes(options.address) === false) {
+      throw new CommandError("usage", `this command must connect to ${options.address}`, {
+        why: ["--endpoints-only rules out that address"],
+        try: ["run it without --endpoints-only, on a machine that reaches every node"],
+      });
+    }
     const dialing = dialerFor(connectionSettings()).dial(options);
     dialing.connected.then(
       ({ remoteHello }) => (remoteHello.isSlow === true ? markClusterSlow() : undefined),

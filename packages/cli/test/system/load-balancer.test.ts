@@ -15,12 +15,18 @@ const CLUSTER_ID = "firewalled";
 const NAMES = ["n1", "n2", "n3"];
 
 /** A member's advertised port. It admits only nodes, whose hellos name the cluster. */
-async function firewall(t: TestContext, port: number, targetPort: number): Promise<void> {
+async function firewall(
+  t: TestContext,
+  port: number,
+  targetPort: number,
+  onRefused: () => void,
+): Promise<void> {
   const server = createServer((near) => {
     near
       .on("error", () => undefined)
       .once("data", (hello: Buffer) => {
         if (!hello.includes(CLUSTER_ID)) {
+          onRefused();
           near.destroy();
           return;
         }
@@ -56,14 +62,34 @@ async function startCluster(t: TestContext) {
   const advertised = (at: number): number => quorate.basePort + at;
   const listening = (at: number): number => quorate.basePort + 3 + at;
   const members = NAMES.map((name, at) => `${name}=127.0.0.1:${advertised(at)}`).join();
-  await Promise.all(NAMES.map((_, at) => firewall(t, advertised(at), listening(at))));
+  const refused = { count: 0 };
+  const onRefused = (): void => void (refused.count += 1);
+  await Promise.all(NAMES.map((_, at) => firewall(t, advertised(at), listening(at), onRefused)));
   const daemons = NAMES.map((name, at) =>
     shell.start(
       `quorated --bootstrap --allow-faults --name ${name} --cluster-id ${CLUSTER_ID} --initial-cluster ${members} --listen 127.0.0.1:${listening(at)} --data-dir ${join(shell.folder, name)}`,
     ),
   );
-  return { quorate, daemons, listening };
+  return { quorate, daemons, listening, refused };
 }
+
+test("with --endpoints-only, no command dials a member's own address", async (t) => {
+  const { quorate, listening, refused } = await startCluster(t);
+  const target = ["--endpoints", `127.0.0.1:${listening(0)}`, "--timeout", "30s"];
+  const run = (...args: string[]): Promise<string> =>
+    quorate.succeed(...args, ...target, "--endpoints-only");
+  await run("status", "--wait", "healthy");
+  await run("put", "a", "one");
+  assert.equal(await run("get", "a", "--print-value-only"), "one\n");
+  assert.match(await run("status"), /n3\tok.*queried through/u);
+  assert.match(await run("dash", "--once"), /n3/u);
+  await run("snapshot", "save", join(quorate.stateHome, "backup.qb"));
+  const { stderr } = await quorate.run(["member", "remove", "n9", ...target, "--endpoints-only"]);
+  assert.match(stderr, /--endpoints-only/u, "a suggested command keeps the flag");
+  assert.equal(refused.count, 0);
+  await quorate.succeed("status", ...target);
+  assert.notEqual(refused.count, 0);
+});
 
 test("one reachable node is enough for writes, status and the dashboard", async (t) => {
   const { quorate, daemons, listening } = await startCluster(t);

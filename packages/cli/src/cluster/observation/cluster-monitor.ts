@@ -2,6 +2,7 @@ import type { QuorateClient } from "@quorate/client/lib";
 import { denialCode } from "@quorate/client/credentials";
 
 import { connect } from "../../connection/connect.ts";
+import { permittedEndpoints } from "../../connection/connection-settings.ts";
 import type { ClusterReport } from "../health/report-types.ts";
 import type { NodeAnswer, NodeObservation } from "../health/node-health.ts";
 import { replaceDirectConnectionErrors } from "./balanced-endpoint.ts";
@@ -44,8 +45,8 @@ export class ClusterMonitor {
 
   /** Each node sends at most `stateRateHz` updates per second. */
   constructor(target: Target, stateRateHz: number = STATE_RATE_HZ) {
-    this.#target = target;
-    const addresses = knownNodes(target).map((node) => node.address);
+    this.#target = { ...target, endpoints: permittedEndpoints(target.endpoints) };
+    const addresses = knownNodes(this.#target).map((node) => node.address);
     this.#client = connect({
       endpoints: addresses,
       timeoutMs: CONNECT_TIMEOUT_MS,
@@ -53,7 +54,7 @@ export class ClusterMonitor {
     });
     this.#subscriber = new ClusterSubscriber({
       client: this.#client,
-      endpoints: target.cluster === null ? target.endpoints : [],
+      endpoints: target.cluster === null ? this.#target.endpoints : [],
       stateRateMaxHz: stateRateHz,
       onUpdate: (address, update) => this.#onUpdate(address, update),
       onDisconnect: (address, error) => this.#onDisconnect(address, error),
