@@ -158,7 +158,8 @@ test("Jest starts a node with a state machine's module", async () => {
 });
 
 test("Vitest runs the guide's test of a module that needs compiling", async () => {
-  const [ledger = "", , tests = ""] = programsOf("docs/guides/state-machine.md");
+  const [ledger = ""] = programsOf("docs/guides/state-machine.md");
+  const tests = programsOf("docs/guides/testing.md").at(-1) ?? "";
   const modules = join(project.folder, "node_modules");
   symlinkSync(join(REPOSITORY, "node_modules/zod"), join(modules, "zod"));
   symlinkSync(join(tool("esbuild"), "../../esbuild"), join(modules, "esbuild"));
@@ -166,6 +167,19 @@ test("Vitest runs the guide's test of a module that needs compiling", async () =
   project.write("src/currency.ts", "export enum Currency { Euro }");
   project.write("src/ledger.ts", `export * from "./currency";\n${ledger}`);
   await assertSucceeds([tool("vitest"), "run", project.write("ledger.spec.ts", tests)]);
+});
+
+test("the testing guide's tests pass under node --test on Node.js 20, and under Vitest", async () => {
+  const sources = programsOf("docs/guides/testing.md").filter((one) => one.includes("node:test"));
+  for (const [at, source] of sources.entries()) {
+    await assertSucceeds(
+      [node("old"), "--test", project.write(`guide-${at}.mjs`, source)],
+      node("old"),
+    );
+    const spec = source.replace("node:test", "vitest").replace("t.after", "t.onTestFinished");
+    const file = project.write(`guide-${at}.spec.mjs`, spec);
+    await assertSucceeds([tool("vitest"), "run", file, "--testTimeout=60000"]);
+  }
 });
 
 test("Vitest runs the client and clusters, in processes and in threads", async () => {

@@ -89,28 +89,12 @@ test("an example also runs when it is piped to node --input-type", () => {
   assert.equal(printed.toString(), PRINTED["configuration.ts"]);
 });
 
-test("docs/guides/embedding.md: the test cluster example serves a read and lets the process exit", async (context) => {
-  const [source = ""] = programsOf("docs/guides/embedding.md");
-  const asked = `${source}\nconsole.log((await cluster.client.get("greeting")).found.text());`;
-  assert.deepEqual(await runApplication(context, asked, 0), [0, "", "hello\n"]);
-});
-
-test("docs/guides/embedding.md: the failover test example passes as plain JavaScript", async (context) => {
-  const file = join(packageFolder(context), "failover.mjs");
-  const [, source = ""] = programsOf("docs/guides/embedding.md");
-  // Otherwise it would report to the runner of this test, in that runner's binary format.
-  writeFileSync(file, `delete process.env.NODE_TEST_CONTEXT;\n${source}`);
-  const [code, errors, printed] = await runFile(file);
-  assert.deepEqual([code, errors], [0, ""], printed);
-  assert.match(printed, /pass 1/u);
-});
-
 test("docs/guides/embedding.md: three embedded nodes start, stop and restart with their data", async (context) => {
   const quorate = await LocalQuorate.prepare(context, 3);
   const { basePort, stateHome } = quorate;
   const key = join(stateHome, "cluster.key");
   await quorate.succeed("key", "create", key, "--cluster-id", "quorate");
-  const [, , source = "", ...others] = programsOf("docs/guides/embedding.md");
+  const [source = "", ...others] = programsOf("docs/guides/embedding.md");
   assert.deepEqual(others, [], "a new example needs a test");
   const members = ["a", "b", "c"].map((id) =>
     source
@@ -152,6 +136,7 @@ test("every manual page with example programs is covered by a test", () => {
     "docs/guides/installing.md",
     "docs/guides/recipes.md",
     "docs/guides/state-machine.md",
+    "docs/guides/testing.md",
     "docs/guides/users.md",
     "docs/reference/client.md",
   ]);

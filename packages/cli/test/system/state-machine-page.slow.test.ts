@@ -77,9 +77,8 @@ test("up --secure --app: the 'user add' command that 'up' suggests creates a use
 });
 
 test(`${PAGE}: the example tests pass`, async (t) => {
-  // The example for Vitest runs in scripts/compatibility.ts, and the next test has the three after it.
-  const [ledger = "", source = "", _vitest, _seats, _readers, _unit, migration = "", ...others] =
-    programsOf(PAGE);
+  // The next test has the two in the middle.
+  const [ledger = "", _seats, _readers, migration = "", ...others] = programsOf(PAGE);
   assert.equal(
     ledger.trim(),
     readFileSync(LEDGER, "utf8")
@@ -87,13 +86,11 @@ test(`${PAGE}: the example tests pass`, async (t) => {
       .trim(),
   );
   assert.deepEqual(others, [], "a new example needs a test");
-  const program = source.replace('"docs/examples/ledger.ts"', JSON.stringify(LEDGER));
-  assert.deepEqual(await runApplication(t, program, 0), [0, "", ""]);
   assert.deepEqual(await runApplication(t, migration, 0), [0, "", ""]);
 });
 
-test(`${PAGE}: a hold expires, on a cluster and in a test without one`, async (t) => {
-  const [seats = "", readers = "", unit = ""] = programsOf(PAGE).slice(3);
+test(`${PAGE}: a hold expires`, async (t) => {
+  const [, seats = "", readers = ""] = programsOf(PAGE);
   const path = join(REPOSITORY, "docs/examples/seats.ts");
   assert.equal(
     seats.trim(),
@@ -101,13 +98,8 @@ test(`${PAGE}: a hold expires, on a cluster and in a test without one`, async (t
       .replaceAll(/^\/.*\n/gmu, "")
       .trim(),
   );
-  for (const source of [readers, unit]) {
-    const program = source.replaceAll(
-      /"(?:\.\/)?docs\/examples\/seats.ts"/gu,
-      JSON.stringify(path),
-    );
-    assert.deepEqual(await runApplication(t, program, 0), [0, "", ""]);
-  }
+  const program = readers.replaceAll(/"(?:\.\/)?docs\/examples\/seats.ts"/gu, JSON.stringify(path));
+  assert.deepEqual(await runApplication(t, program, 0), [0, "", ""]);
 });
 
 test("on a secure cluster, a user's command writes keys, and status and the metrics show timers and failures", async (t) => {
