@@ -3,8 +3,9 @@ import type { QuorateClient } from "@quorate/client/lib";
 import { ConnectionError, parseAddress, resolveHost, systemStack } from "@quorate/wire/net";
 
 import { connect } from "../../connection/connect.ts";
-import { warnOfMixedClusters } from "../../connection/connection-settings.ts";
+import { onlyEndpoints, warnOfMixedClusters } from "../../connection/connection-settings.ts";
 import {
+  describeRelayFailure,
   hasNoConnection,
   isBehindBalancer,
   knowsLeader,
@@ -190,6 +191,16 @@ async function addRelayedStatuses(
       : isMissing || mayBeOtherCluster;
     if (member === undefined || !needsRelay) return node;
     const relayed = await fetchForwardedStatus(client, relays, member);
+    const [relay] = respondingEndpoints.flatMap((one) => statusOf(one) ?? []);
+    // With --endpoints-only the member was never dialed, so only the relay knows what is wrong.
+    if (
+      relayed === null &&
+      relay !== undefined &&
+      onlyEndpoints()?.includes(node.address) === false
+    ) {
+      const detail = describeRelayFailure(relay, member.id);
+      return { ...node, answer: { kind: "unreachable", detail } };
+    }
     if (relayed === null || relayed.status.incarnation === statusOf(node)?.incarnation) return node;
     return { ...node, id: member.id, answer: { kind: "answered", ...relayed } };
   };
