@@ -108,8 +108,9 @@ test("on a secure cluster, a user's command writes keys, and status and the metr
   const source = `import { defineStateMachine } from "quorate/client";
     export default defineStateMachine({}, { keyPrefixes: ["a/"] })
       .command("bug", (state) => state.missing.field)
+      .command("bug2", (state) => state.missing.field)
       .command("ring", (_, __, { put }) => put("a/rung", ""))
-      .command("set", (_, __, { put, schedule }) => { put("a/set", ""); schedule("good", 0, "ring"); schedule("bad", 0, "bug"); });`;
+      .command("set", (_, __, { put, schedule }) => { put("a/set", ""); schedule("good", 0, "ring"); schedule("bad", 0, "bug"); schedule("worse", 0, "bug2"); });`;
   writeFileSync(app, source);
   const httpPort = quorate.basePort + 1;
   await quorate.up("-n", "1", "--secure", "--app", app, "--http-listen", String(httpPort));
@@ -118,15 +119,19 @@ test("on a secure cluster, a user's command writes keys, and status and the metr
   await quorate.succeed("--credentials", file, "apply", "set");
   assert.match(await quorate.succeed("history", "a/set"), /ann/u);
   await until("the good timer", async () => (await quorate.run(["get", "a/rung"])).code === 0);
+  await until("both failures", async () =>
+    /"postponedTimers": ?"2"/u.test(await quorate.succeed("status", "-o", "json")),
+  );
   await quorate.fail(1, "apply", "bug");
   const { stderr } = await quorate.run(["status"]);
-  assert.match(stderr, /It has 1 timer[^]*1 of them failed[^]*handlers have failed \d+ times/u);
-  assert.match(await quorate.succeed("status", "-o", "json"), /"postponedTimers": ?"1"/u);
-  assert.match(await quorate.succeed("logs", "n1"), /timer .?"bad.?" is postponed/u);
+  assert.match(stderr, /It has 2 timers[^]*2 of them failed[^]*handlers have failed \d+ times/u);
+  const logs = await quorate.succeed("logs", "n1");
+  assert.match(logs, /timer .?"bad.?" is postponed/u);
+  assert.match(logs, /timer .?"worse.?" is postponed/u);
   const metrics = await (await fetch(`http://127.0.0.1:${httpPort}/metrics`)).text();
   assert.match(metrics, /^quorate_requests_total\{type="Apply",code="handlerFailed"\} 1$/mu);
-  assert.match(metrics, /^quorate_timers_postponed 1$/mu);
-  assert.match(metrics, /^quorate_handler_failures_total [2-9]/mu);
+  assert.match(metrics, /^quorate_timers_postponed 2$/mu);
+  assert.match(metrics, /^quorate_handler_failures_total (?:[3-9]|\d\d)/mu);
 });
 
 test("up --app: the application keeps working through faults, restarts, a recovery and a restore", async (t) => {

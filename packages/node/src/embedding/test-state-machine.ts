@@ -52,6 +52,9 @@ export function testStateMachine<Definition extends ApplicationTypes>(
       "testStateMachine needs the result of defineStateMachine, from the same version of Quorate",
     );
   }
+  if (typeof options !== "object" || Object.keys(options).some((name) => name !== "timeMs")) {
+    throw new TypeError("the only option of testStateMachine is { timeMs }");
+  }
   const engine = new TestEngine(code, checkMs("timeMs", options.timeMs ?? Date.now()));
   const client = code.createClient({
     apply: (call) => Promise.resolve(engine.apply(call)),
@@ -78,8 +81,8 @@ export function testStateMachine<Definition extends ApplicationTypes>(
 }
 
 function checkMs(name: string, value: number): number {
-  if (Number.isFinite(value) && value >= 0) return value;
-  throw new TypeError(`${name} needs a number of ms, 0 or more`);
+  if (Number.isSafeInteger(value) && value >= 0) return value;
+  throw new TypeError(`${name} needs a whole number of ms, 0 or more`);
 }
 
 /** Stands for a leader that commits every command at once, so one copy of the state serves queries too. */
@@ -131,7 +134,9 @@ class TestEngine {
         [this.timeMs, runsLeft] = [timer.atMs, this.#timerCount + RESCHEDULED_MAX];
       }
       if (--runsLeft < 0) {
-        throw new Error(`${label} never lets time pass: schedule it after timeMs`);
+        throw new Error(
+          `${label} never lets time pass, or is one of over ${RESCHEDULED_MAX} that were set for now: schedule it after timeMs`,
+        );
       }
       this.apply(Buffer.from(timer.name), timer);
       const failure = this.takeFailure();

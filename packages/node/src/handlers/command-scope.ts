@@ -52,10 +52,16 @@ export class CommandScope {
         }
         this.#openWrites("put").put(key, value);
       },
-      delete: (key: unknown): void => this.#openWrites("delete").delete(key),
+      delete: (key: unknown, options?: unknown): void => {
+        if (typeof options === "object")
+          throw new TypeError("delete takes one key, and no options");
+        this.#openWrites("delete").delete(key);
+      },
       schedule: (id: unknown, atMs: unknown, name: unknown, input?: unknown): void => {
         this.#requireAvailable("schedule");
-        this.#setTimer(checkId(id), [checkTime(atMs), 0, ...this.#checkCall(name, input)]);
+        // A time in the past must not go ahead of the timers that are already due.
+        const dueAtMs = Math.max(this.#terms.timeMs, checkTime(atMs));
+        this.#setTimer(checkId(id), [dueAtMs, 0, ...this.#checkCall(name, input)]);
       },
       cancel: (id: unknown): boolean => {
         this.#requireAvailable("cancel");
@@ -136,6 +142,6 @@ function checkId(id: unknown): string {
 
 /** Rounds up, because a timer must not be early. */
 function checkTime(atMs: unknown): number {
-  if (typeof atMs === "number" && Number.isFinite(atMs)) return Math.max(0, Math.ceil(atMs));
+  if (typeof atMs === "number" && Number.isFinite(atMs)) return Math.ceil(atMs);
   throw new TypeError("a timer's time must be a number of ms since 1970, as in timeMs + 60_000");
 }

@@ -78,3 +78,16 @@ test("testStateMachine: advance throws if a timer fails or never lets time pass,
   await app.apply("tick", 0);
   assert.throws(() => app.advance(0), /never lets time pass/u);
 });
+
+test("slips that would pass silently are refused: options of delete, other options, and fractions", async () => {
+  const sloppy = defineStateMachine({}, { keyPrefixes: ["k/"] }).command(
+    "drop",
+    (_state, _input, context) => Reflect.apply(context.delete, null, ["k/", { prefix: true }]),
+  );
+  const app = testStateMachine(sloppy);
+  await assert.rejects(app.apply("drop"), { message: /delete takes one key/u });
+  assert.throws(() => app.advance(0.5), /whole number/u);
+  for (const options of [0, { time: 0 }]) {
+    assert.throws(() => testStateMachine(sloppy, options as never), /only option/u);
+  }
+});

@@ -32,7 +32,7 @@ export class StateCopy {
   #isDraft = false;
   #isStopped = false;
   #wantsTimers = false;
-  #timerWarnedAtMs = -Infinity;
+  readonly #timerWarnedAtMs = new Map<string, number>();
   #unloggedTimerFailures = 0;
 
   /** @param onIdle Called whenever the thread has finished a batch. */
@@ -145,12 +145,15 @@ export class StateCopy {
     if (timerId === null) {
       return log.warn({ code: "handler" }, `the ${this.#kind} ${name} failed: ${stack}`);
     }
-    if (clock.nowMs() < this.#timerWarnedAtMs + TIMER_WARNING_INTERVAL_MS) {
+    // By command, because timers that fail together are also retried together.
+    const warnedAtMs = this.#timerWarnedAtMs.get(name) ?? -Infinity;
+    if (clock.nowMs() < warnedAtMs + TIMER_WARNING_INTERVAL_MS) {
       this.#unloggedTimerFailures += 1;
       return;
     }
     const text = `the timer ${JSON.stringify(timerId)} is postponed, because its command ${name} failed: ${stack}`;
     log.warn({ code: "timer", unlogged: this.#unloggedTimerFailures }, text);
-    [this.#timerWarnedAtMs, this.#unloggedTimerFailures] = [clock.nowMs(), 0];
+    this.#timerWarnedAtMs.set(name, clock.nowMs());
+    this.#unloggedTimerFailures = 0;
   }
 }
