@@ -160,6 +160,7 @@ export const WAITING_METHODS: Readonly<Record<string, MethodCase>> = {
   "KeySpace.expiresInMs": request((c, o, s) => c.expiresInMs(s.name, o)),
   "KeySpace.put": request((c, o, s) => c.put(s.name, "", o)),
   "KeySpace.put with a TTL": request((c, o, s) => c.put(s.name, "", { ...o, ttlMs: 5000 })),
+  "KeySpace.increment": request((c, o, s) => c.increment(`${s.name}/count`, o)),
   "KeySpace.putIfAbsent": request((c, o, s) => c.putIfAbsent(s.name, "", o)),
   "KeySpace.putIfUnchanged": request((c, o, s) => c.putIfUnchanged(s.name, "", 1, o)),
   "KeySpace.delete": request((c, o, s) => c.delete(s.name, o)),
