@@ -95,8 +95,7 @@ export class Printer {
   }
 
   #wrap(text: string): string {
-    const commandPrefix = this.hints.rewriteHelp("quorate help").replace(/ help$/u, "");
-    return this.#width === Infinity ? text : wrapProse(text, this.#width, commandPrefix);
+    return this.#width === Infinity ? text : wrapProse(text, this.#width, this.hints.commandPrefix);
   }
 
   /**

@@ -24,7 +24,8 @@ const LOCAL_ONLY_COMMANDS =
  * that they work when pasted: they invoke the program as the user did, and select the same cluster.
  */
 export class Hints {
-  readonly #commandPrefix: string;
+  /** How the user invokes this program, such as `npx quorate`. */
+  readonly commandPrefix: string;
   readonly #isCommand: (name: string) => boolean;
   #endpoints: readonly string[] | null = null;
   #clusterName: string | null = null;
@@ -32,7 +33,7 @@ export class Hints {
   #credentialFlags = "";
 
   constructor(commandPrefix: string, isCommand: (name: string) => boolean) {
-    this.#commandPrefix = commandPrefix;
+    this.commandPrefix = commandPrefix;
     this.#isCommand = isCommand;
   }
 
@@ -61,7 +62,7 @@ export class Hints {
   rewrite(text: string): string {
     return text.replaceAll(SUGGESTED_COMMAND, (match, rest: string) => {
       const name = /^[\w-]+/u.exec(rest)?.[0] ?? "";
-      return this.#isCommand(name) ? `${this.#commandPrefix} ${this.#flagsFor(rest)}` : match;
+      return this.#isCommand(name) ? `${this.commandPrefix} ${this.#flagsFor(rest)}` : match;
     });
   }
 
@@ -70,7 +71,7 @@ export class Hints {
    * adds no flags.
    */
   rewriteHelp(text: string): string {
-    return text.replaceAll(/(?<![\w./-])quorate (?=[a-z<[-])/gu, `${this.#commandPrefix} `);
+    return text.replaceAll(/(?<![\w./-])quorate (?=[a-z<[-])/gu, `${this.commandPrefix} `);
   }
 
   #flagsFor(commandText: string): string {

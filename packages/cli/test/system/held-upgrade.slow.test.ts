@@ -336,7 +336,6 @@ class Site {
   /** Makes the node the leader for some writes, and compares the members' states. */
   async lead(node: Daemon, writer: Writer): Promise<void> {
     await until(`${node.id} as the leader`, async () => {
-      // It fails if the node already leads.
       await this.run("move-leader", node.id);
       return (await this.statuses()).every(({ leaderId }) => leaderId === node.id);
     });

@@ -157,7 +157,7 @@ export class LocalQuorate {
   async makeLeader(id: string, ...flags: readonly string[]): Promise<void> {
     await until(`${id} to lead`, async () => {
       const { code, stderr } = await this.run(["move-leader", id, ...flags]);
-      if (code !== 0 && !stderr.includes("already the leader")) assert.match(stderr, LATE_TRANSFER);
+      if (code !== 0) assert.match(stderr, LATE_TRANSFER);
       return (await this.status(...flags)).leader === id;
     });
   }

@@ -28,3 +28,10 @@ test("status finds a leader that restarted at an address that is not in the endp
     return /^n1\b.*\bleader\b/mu.test(stdout) && !stdout.includes("recover") ? true : null;
   });
 });
+
+test("move-leader to the node that leads succeeds, and starts no new term", async (t) => {
+  const quorate = await LocalQuorate.prepare(t, 1);
+  await quorate.up("-n", "1");
+  assert.match(await quorate.succeed("move-leader", "n1"), /n1 leads term 1 /u);
+  await quorate.fail(1, "move-leader", "n9");
+});

@@ -55,6 +55,10 @@ export function moveLeader(
 ): void {
   const { target } = request;
   if (target === null) return transferLeadership(node, request, done);
+  const { role, transferTarget } = node.driver.view();
+  if (target === node.identity.nodeId && role === "leader" && transferTarget === null) {
+    return confirmLeadership(node, request, done);
+  }
   awaitTransferTarget(node, target, (obstacle) => {
     if (obstacle === null) return transferLeadership(node, request, done);
     const message = `${target} did not take over, because ${obstacle}`;
@@ -64,6 +68,23 @@ export function moveLeader(
       outcome: "notApplied",
       message,
     });
+  });
+}
+
+/** Answers a transfer to the leader itself. It asks a majority, since it may have been deposed. */
+function confirmLeadership(
+  node: ServiceDependencies,
+  { requestId }: MoveLeaderRequest,
+  done: ReplyCallback,
+): void {
+  const { currentTerm: term } = node.driver.view();
+  node.driver.readIndex(({ kind }) => {
+    const { currentTerm, role, leaderId } = node.driver.view();
+    if (kind === "ready" && role === "leader" && currentTerm === term) {
+      done({ type: "MoveLeaderReply", requestId, leaderId: node.identity.nodeId, term });
+    } else {
+      done({ code: leaderId === null ? "noLeader" : "notLeader", leaderId, outcome: "notApplied" });
+    }
   });
 }
 

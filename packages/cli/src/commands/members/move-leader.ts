@@ -8,7 +8,7 @@ import { MEMBER_HELP, resolveMember } from "../../target/observed-cluster.ts";
 const EXAMPLES = `
 Examples:
   quorate move-leader         to the most up-to-date follower
-  quorate move-leader n3
+  quorate move-leader n3      also succeeds if n3 leads already
 `;
 
 async function moveLeader(context: CommandContext, target: string | undefined): Promise<void> {
