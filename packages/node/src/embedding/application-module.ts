@@ -22,7 +22,7 @@ const THREAD_HEAP_SHARE = 1 / 3;
 const LOAD_FAILURE_REMEDY = "run it with node to see where";
 const COMMONJS_REMEDY =
   'in a CommonJS project, set "type": "module" in package.json, or rename it to end in .mts or .mjs';
-const BUNDLE_REMEDY = "bundle the module first (docs/guides/state-machine.md#under-jest-or-vitest)";
+const BUNDLE_REMEDY = "bundle the module first (docs/guides/testing.md#under-jest-or-vitest)";
 /** By error code. A test runner or a compiler accepts these modules, but Node.js does not. */
 const REMEDIES: ReadonlyMap<unknown, string> = new Map([
   ["ERR_UNSUPPORTED_TYPESCRIPT_SYNTAX", BUNDLE_REMEDY],
