@@ -4,6 +4,8 @@ import type { NodeId, NodeStatus } from "@quorate/wire";
 import { type QuorateClient, RequestError } from "@quorate/client/lib";
 import type { Operation } from "@quorate/checker";
 
+import { fetchForwardedStatus } from "../cluster/observation/follow-member.ts";
+import { onlyEndpoints } from "../connection/connection-settings.ts";
 import type { Acknowledged, Loss } from "./acknowledged.ts";
 import { OperationRunner } from "./operation-runner.ts";
 
@@ -137,8 +139,12 @@ class StatesByIndex {
 
 async function fetchStatus(
   { client }: CompareOptions,
-  { address }: { readonly address: string },
+  { id, address }: CompareOptions["nodes"][number],
 ): Promise<NodeStatus | null> {
+  const endpoints = onlyEndpoints();
+  if (endpoints?.includes(address) === false) {
+    return (await fetchForwardedStatus(client, endpoints, { id, address }))?.status ?? null;
+  }
   try {
     return await client.status(address);
   } catch (error) {
