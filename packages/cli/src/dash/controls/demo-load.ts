@@ -86,7 +86,8 @@ class LoadRun {
     }
     const lease = this.#lease;
     if (lease === null || lease.signal.aborted) {
-      this.#pendingLeaseGrant ??= this.#grantLease();
+      // The tally needs the writes of one lease to end before those of the next begin.
+      if (this.#inFlight === 0) this.#pendingLeaseGrant ??= this.#grantLease();
       return;
     }
     if (this.#inFlight >= IN_FLIGHT_MAX) return;
