@@ -1023,6 +1023,7 @@ interface InvalidEntry {
   readonly key: string;
   readonly error: InvalidValueError;
   readonly record: StoredRecord;
+  readonly lastValid?: MirrorEntry<unknown>;
 }
 export declare class InvalidValueError extends RequestError {
   readonly key: Uint8Array;
@@ -1337,6 +1338,9 @@ type MirrorEvent<Value> = { readonly previous: Value | undefined } & (
 );
 interface MirrorOptions<Value = unknown> {
   readonly json?: true | Validator<Value, unknown>;
+  readonly consistency?: "linearizable" | "stale";
+  readonly maxStalenessMs?: number;
+  readonly onInvalid?: (entry: InvalidEntry) => void;
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal;
   readonly onStateChange?: (state: MirrorState, error: Error | null) => void;
@@ -1537,6 +1541,7 @@ export declare class QuorateClient extends KeySpace {
 }
 interface QuorateClientOptions extends SecurityOptions {
   readonly endpoints?: readonly string[];
+  readonly endpointsOnly?: boolean;
   readonly clusterId?: string;
   readonly timeoutMs?: number;
   readonly clientName?: string;

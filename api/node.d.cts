@@ -4,12 +4,14 @@ import {
   Credentials,
   NodeStatus,
   QuorateClient,
+  QuorateClientOptions,
   RequestOptions,
 } from "./client.cjs";
 export type {
   AnyApplication,
   Application,
   ApplicationErrorCode,
+  ClientProxy,
   ClusterOptions,
   CommandContext,
   DaemonCluster,
@@ -38,6 +40,13 @@ export declare class ApplicationError extends Error {
   constructor(code: ApplicationErrorCode, message: string, options?: ErrorOptions);
 }
 type ApplicationErrorCode = "apply" | "save" | "load" | "hash" | "missing";
+interface ClientProxy {
+  readonly client: QuorateClient;
+  readonly clientOptions: QuorateClientOptions;
+  cut(): void;
+  cutWhen(condition: () => boolean | Promise<boolean>): Promise<boolean>;
+  heal(): void;
+}
 interface ClusterOptions {
   readonly size?: number;
   readonly daemons?: boolean;
@@ -107,6 +116,8 @@ interface TestCluster extends AsyncDisposable {
   readonly etcdEndpoints?: readonly string[];
   readonly credentials?: string | false;
   readonly client: QuorateClient;
+  proxy(): Promise<ClientProxy>;
+  heal(): Promise<void>;
   stop(): Promise<void>;
 }
 export declare function testStateMachine<Definition extends ApplicationTypes>(

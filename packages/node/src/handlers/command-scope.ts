@@ -53,8 +53,9 @@ export class CommandScope {
         this.#openWrites("put").put(key, value);
       },
       delete: (key: unknown, options?: unknown): void => {
-        if (typeof options === "object")
+        if (typeof options === "object") {
           throw new TypeError("delete takes one key, and no options");
+        }
         this.#openWrites("delete").delete(key);
       },
       schedule: (id: unknown, atMs: unknown, name: unknown, input?: unknown): void => {
