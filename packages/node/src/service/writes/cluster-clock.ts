@@ -138,7 +138,7 @@ export class ClusterClock {
    */
   #trackLeader(before: RaftView, after: RaftView, nowMs: number): void {
     if (before.leaderId === after.leaderId) return;
-    if (before.role === "leader") this.#leaderLostAtMs ??= nowMs;
+    if (before.role === "leader") this.#leaderLostAtMs ??= this.#lastAvailableLocalMs;
     else if (before.leaderId !== null) this.#leaderLostAtMs ??= this.#lastLeaderContactMs;
     if (after.leaderId !== null) this.#lastLeaderContactMs = nowMs;
   }
