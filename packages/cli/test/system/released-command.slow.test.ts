@@ -233,7 +233,11 @@ async function useReleasedTools(t: TestContext, programs: ReleasedPrograms): Pro
   });
   const exited = once(archiver, "exit");
   try {
-    await released("verify", "--duration", "2s");
+    // On a busy machine it also fails for too few operations, so its exit code says too much.
+    const verified = await released("verify", "--duration", "2s").catch(
+      (error: { stdout: string }) => error,
+    );
+    assert.match(verified.stdout, /✓ linearizable[^]*✓ all nodes have[^]*✓ no acknowledged write/u);
     assert.match((await released("dash", "--once")).stdout, /n1[^]*n2[^]*n3/u);
     const { revision } = await cluster.client.txn({ success: [op.put("last", "1")] });
     await until("today's command to find the last write in the archive", async () => {

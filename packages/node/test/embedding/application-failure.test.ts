@@ -153,19 +153,13 @@ test("when a member's application state differs from the leader's, the mismatch 
   assert.equal(right.status().differsFrom, null);
 });
 
-test("a node warns at startup if the application's apply() is declared in a way that cannot receive the context argument", async (t) => {
+test("a node refuses an application whose apply() has a second parameter of its own", async (t) => {
   class DryRunCounter extends Counter {
     override apply(command: Uint8Array, isDryRun: unknown = false): Uint8Array {
       return isDryRun === true ? command : super.apply(command);
     }
   }
-  const members = await EmbeddedMembers.prepare(t, 3);
-  const logFile = (id: string): string => join(members.folder, `${id}.log`);
-  const nodes = await members.startThree((id) => ({
-    counter: id === "a" ? new DryRunCounter() : new Counter(),
-    settings: { "log-file": logFile(id) },
-  }));
-  await Promise.all(nodes.map((node) => node.stop()));
-  assert.match(readFileSync(logFile("a"), "utf8"), /apply gets no/u);
-  assert.doesNotMatch(readFileSync(logFile("b"), "utf8"), /apply gets no/u);
+  const members = await EmbeddedMembers.prepare(t, 1);
+  await assert.rejects(members.start("a", { counter: new DryRunCounter() }), /second parameter/u);
+  await members.start("a");
 });

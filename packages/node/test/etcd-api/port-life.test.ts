@@ -25,7 +25,7 @@ const key = Buffer.from("a");
 test("etcd-advertise: defaults to the node's own host, and rejects a wildcard or malformed address", () => {
   const base = { name: "a", "data-dir": "d", "cluster-id": "c", "initial-cluster": "a=db1:7001" };
   const urlOf = (listen?: string, advertise?: string, usesTls = false): string => {
-    const given = { ...base, "etcd-listen": listen, "etcd-advertise": advertise };
+    const given = { ...base, insecure: true, "etcd-listen": listen, "etcd-advertise": advertise };
     const config = parseNodeConfig(JSON.parse(JSON.stringify(given)) as typeof base);
     return etcdClientUrl(config, { host: "10.0.0.1", port: 2379 }, usesTls);
   };

@@ -14,6 +14,7 @@ const HOSTS: Readonly<Record<string, string>> = {
 };
 const SETTINGS = {
   "auto-join": true,
+  insecure: true,
   "cluster-id": "prod",
   "data-dir": "no-such-directory",
   "initial-cluster": "n1=a.example:7001,n2=b.example:7001",

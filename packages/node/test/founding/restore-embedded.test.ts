@@ -89,9 +89,9 @@ test("restoreFrom: when the backup needs an application or a cluster key that th
   await assert.rejects(startNode(options), /requires TLS/u);
   await assert.rejects(startNode({ ...options, settings }), /embed that application/u);
   await assert.rejects(startNode({ ...options, settings, application: fussy }), /load\(\) threw/u);
-  // Without the option it would bootstrap, if the directory were empty.
+  // The failed restore has left a file, so not even `bootstrap` founds an empty cluster there.
   const { restoreFrom: _path, ...plain } = options;
-  await assert.rejects(startNode(plain), { code: "notEmpty" });
+  await assert.rejects(startNode({ ...plain, bootstrap: true }), { code: "notEmpty" });
 
   const application = new Journal();
   await using node = await startNode({ ...options, settings, application });

@@ -32,6 +32,7 @@ export class WatchedFiles {
       name: "n1",
       "data-dir": this.folder,
       "cluster-id": "prod",
+      insecure: true,
       "initial-cluster": "n1=a.example:7001",
       ...Object.fromEntries(Object.keys(files).map((setting) => [setting, this.path(setting)])),
       ...more,

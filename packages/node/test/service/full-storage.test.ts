@@ -7,6 +7,7 @@ import { testNode } from "../server/test-node.ts";
 import { contextOf } from "./context-of.ts";
 import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
+import { BASE_LEVEL } from "../../src/kv/primitives/features.ts";
 import type { RequestRouter, UnaryRequest } from "../../src/service/request-router.ts";
 import { shortageOf } from "../../src/storage/index.ts";
 import { viewOf } from "../model/checkers/view-of.ts";
@@ -44,7 +45,7 @@ function routerOf(
   clock = new SimClock(),
 ): RequestRouter {
   const store = new KvStateMachine();
-  const data = encodeCommand({ kind: "upgrade", level: 2 });
+  const data = encodeCommand({ kind: "upgrade", level: BASE_LEVEL });
   store.apply({ index: 1, term: 1, kind: "command", data });
   return testNode({
     view: () => viewOf({ role, currentTerm: 3, isStalled: storageState() === "stalled" }),
