@@ -363,3 +363,17 @@ test("client-side cache: modifying the bytes of a returned record does not chang
   for (const record of read()) assert.equal(record?.value.fill(0), record?.value);
   for (const record of read()) assert.deepEqual(record?.value, Uint8Array.of(0x31));
 });
+
+test("a stale mirror starts at a lone member that crashed during writes to other or existing keys", async (scene) => {
+  const cluster = await scene.cluster();
+  const { client } = scene.program("writer", { endpoints: cluster.endpoints });
+  await scene.until(client.put("flags/a", "1"));
+  await scene.runFor(3000);
+  await scene.until(Promise.all([client.put("other/x", "1"), client.put("flags/a", "2")]));
+  const { leader } = cluster;
+  cluster.stop();
+  leader?.start();
+  const reader = scene.program("reader", { endpoints: cluster.endpoints }).client;
+  const mirror = await scene.until(reader.mirror({ prefix: "flags/" }, { consistency: "stale" }));
+  assert.deepEqual([mirror.size, mirror.state], [1, "disconnected"]);
+});

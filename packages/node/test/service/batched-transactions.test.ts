@@ -227,8 +227,9 @@ test("batched transactions: a transaction's writes are reported by both describe
     view: () => viewOf({ lastLogIndex: 1 }),
     driver: { entryAt: () => entry },
   });
-  assert.notEqual(describeMissingWrite(bytes("b"), false, driver), null);
-  assert.equal(describeMissingWrite(bytes("c"), false, driver), null);
+  const is = (name: string) => (key: Uint8Array) => Buffer.from(name).equals(key);
+  assert.notEqual(describeMissingWrite(is("b"), driver), null);
+  assert.equal(describeMissingWrite(is("c"), driver), null);
 });
 
 test("batched transactions: a batch encodes to its golden bytes and decodes back unchanged", () => {

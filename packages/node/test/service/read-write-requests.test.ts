@@ -195,15 +195,15 @@ test("describeMissingWrite: says which unapplied log entry could change the resu
       driver: { lastApplied, entryAt: (index) => log[index - 1] ?? null },
     }).driver;
   const missing = (key: number, lastApplied: number, view?: Partial<RaftView>): string | null =>
-    describeMissingWrite(Uint8Array.of(key), false, driverAt(lastApplied, view));
+    describeMissingWrite(([byte]) => byte === key, driverAt(lastApplied, view));
   assert.match(missing(2, 1) ?? "", /^entry 3 of its log may affect the result/u);
   assert.deepEqual([missing(1, 1), missing(2, 3)], [null, null]);
   const configuration = configurationOf({ voters: [] });
   assert.match(missing(3, 0, { configuration }) ?? "", /waiting to be added/u);
   const restarted = driverAt(1, { commitIndex: 3 });
-  assert.match(describeMissingWrite(KEY, true, restarted) ?? "", /1 of 3 committed/u);
+  assert.match(describeMissingWrite(null, restarted) ?? "", /1 of 3 committed/u);
   const whole = driverAt(3);
-  assert.equal(describeMissingWrite(KEY, true, whole), null, "what it has it tells");
+  assert.equal(describeMissingWrite(null, whole), null, "what it has it tells");
 });
 
 test("describeQuorum: counts the responsive voters before and after a membership change", () => {

@@ -188,8 +188,7 @@ export class QueryRequests {
     if (maxStalenessMs !== null && ageMs > maxStalenessMs) {
       return tooStaleRefusal(ageMs, maxStalenessMs);
     }
-    const missingWriteReason =
-      ageMs === UNKNOWN_AGE_MS ? describeMissingWrite(null, true, driver) : null;
+    const missingWriteReason = ageMs === UNKNOWN_AGE_MS ? describeMissingWrite(null, driver) : null;
     return missingWriteReason === null ? null : nodeBehindRefusal(missingWriteReason);
   }
 }

@@ -3,6 +3,8 @@ import type { RaftDriver } from "../../driver/raft-driver.ts";
 import { decodeCommand } from "../../kv/commands/command-codec.ts";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
 
+type KeyTest = (key: Uint8Array) => boolean;
+
 /**
  * Explains why a stale read may miss a write, on a node that has not heard from a leader since it
  * started. Returns null if the node knows of no such write.
@@ -10,12 +12,10 @@ import type { KvResult } from "../../kv/commands/kv-result.ts";
  * may be slightly behind, so later entries may also be committed. Returning an older value is
  * acceptable. But the node must not answer "not found" if one of those entries may have created the
  * key.
- * @param key the key that was read, or null to consider writes to any key.
- * @param isFound whether the read found the key.
+ * @param isMissing whether the read covers a key, and the store lacks it. Null if the read can miss no key.
  */
 export function describeMissingWrite(
-  key: Uint8Array | null,
-  isFound: boolean,
+  isMissing: KeyTest | null,
   driver: RaftDriver<KvResult>,
 ): string | null {
   const { lastApplied } = driver;
@@ -25,17 +25,17 @@ export function describeMissingWrite(
   if (lastApplied < commitIndex) {
     return `it has just started, and has applied only ${lastApplied} of ${commitIndex} committed entries`;
   }
-  if (isFound) return null;
+  if (isMissing === null) return null;
   for (let index = lastApplied + 1; index <= lastLogIndex; index += 1) {
     const entry = driver.entryAt(index);
-    if (entry !== null && mayWrite(entry, key)) {
+    if (entry !== null && mayWrite(entry, isMissing)) {
       return `entry ${index} of its log may affect the result, and is not known to be committed`;
     }
   }
   return null;
 }
 
-function mayWrite(entry: LogEntry, key: Uint8Array | null): boolean {
+function mayWrite(entry: LogEntry, isMissing: KeyTest): boolean {
   if (entry.kind !== "command") return false;
   const command = decodeCommand(entry.data);
   if (command.kind === "invalid") return true;
@@ -43,19 +43,15 @@ function mayWrite(entry: LogEntry, key: Uint8Array | null): boolean {
   const changes = "changes" in command ? command.changes : [command];
   return changes.some((change) =>
     change.kind === "txn"
-      ? mayPut(change.transaction, key)
-      : change.kind === "put" && matchesKey(change.key, key),
+      ? mayPut(change.transaction, isMissing)
+      : change.kind === "put" && isMissing(change.key),
   );
 }
 
-function mayPut({ success, failure }: Transaction, key: Uint8Array | null): boolean {
+function mayPut({ success, failure }: Transaction, isMissing: KeyTest): boolean {
   return [...success, ...failure].some((operation) =>
     operation.kind === "txn"
-      ? mayPut(operation, key)
-      : operation.kind === "put" && matchesKey(operation.key, key),
+      ? mayPut(operation, isMissing)
+      : operation.kind === "put" && isMissing(operation.key),
   );
-}
-
-function matchesKey(writtenKey: Uint8Array, key: Uint8Array | null): boolean {
-  return key === null || Buffer.compare(writtenKey, key) === 0;
 }
