@@ -4,7 +4,11 @@ import { classifyFailure } from "../cluster/observation/node-answer.ts";
 import type { LinkProblem } from "./node-link.ts";
 import type { DashInput } from "./store.ts";
 import { connect } from "../connection/connect.ts";
+import { onlyEndpoints } from "../connection/connection-settings.ts";
 import { ClusterSubscriber } from "../cluster/observation/cluster-subscriber.ts";
+
+/** With `--endpoints-only`, a member at another address is never dialed. */
+const NOT_RELAYED: LinkProblem = { verdict: "unreachable", text: "no endpoint can reach it" };
 
 /** Initial reconnect delay. It doubles with every failure. */
 const RETRY_MIN_MS = 100;
@@ -63,7 +67,8 @@ export function openStreams(
       const backoffMs = Math.min(retryMaxMs, RETRY_MIN_MS * 2 ** Math.min(failures, 10));
       const delayMs = backoffMs * (0.75 + Math.random() / 2);
       const disconnectDetails = {
-        problem: classifyStreamError(error),
+        problem:
+          onlyEndpoints()?.includes(address) === false ? NOT_RELAYED : classifyStreamError(error),
         retryAtMs: nowMs() + delayMs,
       };
       dispatch({ kind: "link", address, report: { kind: "ended", ...disconnectDetails } });

@@ -41,3 +41,12 @@ test("demo load: each failover has its own figures, and a lease that was given u
   const { text } = await tally.report((id) => Promise.resolve(id === "a" ? 2 : 1));
   assert.equal(text, "2 LOST; slowest write 40 ms, 0 retried, 0 failed");
 });
+
+test("demo load: a difference is reported once", async () => {
+  for (const versions of [1, 9]) {
+    const tally = afterFailover();
+    assert.equal((await tally.report(() => Promise.resolve(versions))).severity, "bad");
+    tally.add("a", { ...QUICK, term: 3 });
+    assert.equal((await tally.report(() => Promise.resolve(versions + 1))).severity, "info");
+  }
+});

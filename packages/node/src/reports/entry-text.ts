@@ -112,7 +112,8 @@ function operationText(step: BatchableChange | Operation): string {
   if (step.kind === "txn") return "txn";
   if ("increment" in step) return `incr ${keyPreview(step.key)} by ${step.increment}`;
   if (step.kind === "put") return `put ${keyPreview(step.key)}=${preview(step.value)}`;
-  return `${step.kind === "range" ? "get" : "del"} ${keyPreview(step.key)}`;
+  const range = "rangeEnd" in step && step.rangeEnd.length > 0 ? " (a range)" : "";
+  return `${step.kind === "range" ? "get" : "del"} ${keyPreview(step.key)}${range}`;
 }
 
 /**

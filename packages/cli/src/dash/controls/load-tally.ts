@@ -58,11 +58,15 @@ export class LoadTally {
    */
   async report(readVersions: ReadVersions): Promise<FeedNote> {
     let [lost, doubled, isChecked] = [0, 0, true];
-    for (const [leaseId, { acknowledged, undecided }] of this.#ledgers) {
+    for (const [leaseId, ledger] of this.#ledgers) {
+      const { acknowledged, undecided } = ledger;
       const versions = await readVersions(leaseId);
       isChecked &&= versions !== null;
       lost += Math.max(0, acknowledged - (versions ?? acknowledged));
       doubled += Math.max(0, (versions ?? 0) - acknowledged - undecided);
+      // Report a difference once, and not again at every later failover.
+      const sum = versions ?? acknowledged;
+      ledger.acknowledged = Math.max(sum - undecided, Math.min(acknowledged, sum));
     }
     const { slowestMs, retried, failed } = this.#figures;
     this.#hasFailedOver = false;
