@@ -52,8 +52,11 @@ function offeredIn(help: string): string[] {
 
 async function compareHelp(t: TestContext, programs: ReleasedPrograms): Promise<void> {
   const released = await loadReleasedCli(programs);
-  const help = async (program: Program, ...names: string[]): Promise<string[]> =>
-    offeredIn((await run(program, "/nowhere", ["help", ...names])).printed);
+  const help = async (program: Program, ...names: string[]): Promise<string[]> => {
+    // The released `help` takes no subcommand.
+    const words = names.length > 1 ? [...names, "--help"] : ["help", ...names];
+    return offeredIn((await run(program, "/nowhere", words)).printed);
+  };
   const isCommand = (name: string): boolean => /^[a-z][a-z-]+$/u.test(name);
   const all = (await help(released, "--all")).filter(
     (name) => isCommand(name) && name !== "quorate",
