@@ -12,7 +12,9 @@ function decodedSizeFactor(item: string): number {
     const beforeBytes = heapBytes();
     globalThis.decoded = unpackData(bytes);
     console.log(String((heapBytes() - beforeBytes) / bytes.length));`;
-  const flags = ["--expose-gc", "--input-type=module", "-e", program];
+  // A compilation in the background can keep the encoded arrays alive past the first measurement.
+  const v8Flags = ["--expose-gc", "--no-concurrent-recompilation"];
+  const flags = [...v8Flags, "--input-type=module", "-e", program];
   return Number(execFileSync(process.execPath, flags, { encoding: "utf8" }));
 }
 
