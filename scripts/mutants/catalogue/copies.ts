@@ -135,7 +135,7 @@ export const COPY_MUTANTS: readonly Mutant[] = [
     test: "packages/node/test/server/handshakes.test.ts",
     name: "fork-on-an-open-connection-goes-unnoticed",
     file: `${NODE}/membership/handshakes.ts`,
-    find: "hello === undefined ? null : this.#forkCheck.check(hello)",
+    find: "hello === undefined ? null : this.#forkCheck.check(hello, true)",
     replace: "null",
   },
 ];
