@@ -38,6 +38,7 @@ test("test isolation: the user's configuration variables, home directory and pro
     [],
   );
   assert.equal(hasProxy, false);
+  assert.equal(own.AWS_EC2_METADATA_DISABLED, "true");
   assert.equal(existsSync(own.HOME), false, "it had a home of its own, which is deleted");
   assert.partialDeepStrictEqual(own, kept);
   assert.partialDeepStrictEqual(user, removed);

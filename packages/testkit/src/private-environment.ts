@@ -66,6 +66,8 @@ if (process.env[ISOLATED_MARKER_VARIABLE] === undefined) {
   }
   Object.assign(process.env, {
     [ISOLATED_MARKER_VARIABLE]: "1",
+    // Otherwise a test without keys would ask the cloud of this machine for its role.
+    AWS_EC2_METADATA_DISABLED: "true",
     HOME: createHome(),
     LANG: process.platform === "darwin" ? "en_US.UTF-8" : "C.UTF-8",
     SHELL: "/bin/sh",

@@ -83,6 +83,7 @@ export class ManualShell {
         PATH: `${this.folder}/bin:${PATH}`,
         TMPDIR,
         NODE_COMPILE_CACHE,
+        AWS_EC2_METADATA_DISABLED: "true",
         HOME: stateHome,
         QUORATE_TIMEOUT: "60s",
         XDG_STATE_HOME: stateHome,
