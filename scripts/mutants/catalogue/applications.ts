@@ -185,7 +185,7 @@ export const APPLICATION_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "keep-alive-waits-behind-all-large-writes",
     file: "packages/node/src/service/writes/write-window.ts",
-    find: "this.#inFlightBytes + sizeBytes <= this.#windowBytes",
+    find: "this.#usedBytes(lane) + sizeBytes <= this.#windowBytes",
     replace: "true",
     test: LOCKS,
   },

@@ -25,6 +25,14 @@ export const THIN_LINK_MUTANTS: readonly Mutant[] = [
   },
   {
     rule: 62,
+    name: "small-writes-bypass-the-window",
+    file: "packages/node/src/service/writes/write-window.ts",
+    find: "this.#usedBytes(this.#small) > this.#windowBytes",
+    replace: "false",
+    test: "packages/node/test/applications/thin-line.slow.test.ts",
+  },
+  {
+    rule: 62,
     name: "heartbeats-wait-behind-entries",
     file: "packages/wire/src/net/connection.ts",
     find: "if (this.#pacer === null) this.send(message);",

@@ -5,7 +5,7 @@ import type { RaftDriver } from "../../driver/raft-driver.ts";
 import { LOG_RESERVE_BYTES } from "../../driver/snapshot-taker.ts";
 
 /** A write's size in the log, without its keys and values. */
-const WRITE_OVERHEAD_BYTES = 64;
+export const WRITE_OVERHEAD_BYTES = 64;
 /**
  * While a snapshot is being written, the log may grow only by a limited number of bytes: the
  * allowance. Writes beyond the allowance use a reserve of `LOG_RESERVE_BYTES`. One connection may
