@@ -126,8 +126,6 @@ export interface DriverObserver<Result = unknown> {
   onSnapshotSending?(to: NodeId, name: SnapshotName, totalBytes: number): void;
   /** The snapshot from `from` failed verification, and will be sent again. */
   onSnapshotDamaged?(from: NodeId, name: SnapshotName): void;
-  /** `follower` has rejected this node's snapshot at `index`. The next applied entry gets a new one. */
-  onSnapshotReplacing?(follower: NodeId, index: LogIndex): void;
   /**
    * A snapshot failed verification, so the log was not compacted. `failure` is the reason, worded
    * for use inside a longer message.

@@ -35,7 +35,6 @@ export interface DriverSnapshotsOptions {
     | "onSnapshotSending"
     | "onSnapshotDamaged"
     | "onSnapshotRejected"
-    | "onSnapshotReplacing"
   >;
   /** Sends on the snapshot connection. */
   readonly send: (to: NodeId, message: InstallSnapshot) => void;
@@ -62,8 +61,6 @@ export class DriverSnapshots {
   #storedBytes: number;
   /** The snapshot that this node finished last. Storage may not have recorded it yet. */
   #lastTaken = { index: 0, bytes: 0 };
-  /** The index of a snapshot that a follower has rejected, or null. */
-  #indexToReplace: LogIndex | null = null;
   /**
    * The last index and term of a received snapshot that is not yet loaded into the state machine.
    * Loading starts once storage has durably recorded that snapshot as the current one.
@@ -96,10 +93,6 @@ export class DriverSnapshots {
         isDelivering: options.isDelivering,
         wouldCompact: (index) => core.wouldCompact(index),
         onSending: (to, name, totalBytes) => observer.onSnapshotSending?.(to, name, totalBytes),
-        onRejected: (follower, index) => {
-          this.#indexToReplace = index;
-          observer.onSnapshotReplacing?.(follower, index);
-        },
       },
       storedPoint,
     );
@@ -285,12 +278,8 @@ export class DriverSnapshots {
   }
 
   #startIfDue(): void {
-    if (this.#options.stateMachine.isMidEntry === true || this.#pendingInstall !== null) return;
-    const newestIndex = Math.max(this.#lastTaken.index, this.#storedPoint.lastIncludedIndex);
-    // A replacement that fails its own check is not retried early.
-    if (newestIndex === this.#indexToReplace && this.#lastRejection === null) {
-      this.#taker.startEarly();
-    } else this.#taker.startIfDue();
+    if (this.#options.stateMachine.isMidEntry === true) return;
+    if (this.#pendingInstall === null) this.#taker.startIfDue();
   }
 
   #onTaken(name: SnapshotName, work: SnapshotWork): boolean {

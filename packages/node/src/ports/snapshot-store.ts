@@ -75,6 +75,8 @@ export type OnDiscarded = (isOutOfSpace: boolean) => void;
 export interface SnapshotReader {
   readonly name: SnapshotName;
   readonly totalBytes: number;
+  /** Whether another file has become the current snapshot, perhaps at the same index. */
+  readonly isReplaced: boolean;
   /**
    * Fills the buffer `into` with the bytes at `offset`. `done` receives the filled part, which is
    * empty at the end of the file. The caller must not use the buffer until `done` is called.
@@ -105,4 +107,6 @@ export interface SnapshotStore {
   receive(name: SnapshotName, totalBytes: number, onDiscarded?: OnDiscarded): SnapshotReceiver;
   /** Opens the current snapshot, or returns null if there is none. */
   open(): SnapshotReader | null;
+  /** Verifies the current snapshot's file in the background. A damaged one is reported as lost. */
+  recheck(): void;
 }

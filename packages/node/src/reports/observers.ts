@@ -25,7 +25,6 @@ export function combineObservers<Result>(
     onSnapshotInstalled: fanOut("onSnapshotInstalled"),
     onSnapshotSending: fanOut("onSnapshotSending"),
     onSnapshotDamaged: fanOut("onSnapshotDamaged"),
-    onSnapshotReplacing: fanOut("onSnapshotReplacing"),
     onSnapshotRejected: fanOut("onSnapshotRejected"),
     onPeerConnected: fanOut("onPeerConnected"),
     onPeerDown: fanOut("onPeerDown"),

@@ -1,4 +1,4 @@
-import type { LogIndex, NodeId } from "@quorate/wire";
+import type { NodeId } from "@quorate/wire";
 import { formatBytes } from "@quorate/wire/text";
 import type { SnapshotName } from "../ports/snapshot-store.ts";
 import type { SnapshotWork } from "../driver/driver-outcomes.ts";
@@ -56,15 +56,6 @@ export function snapshotRejected(snapshot: SnapshotName, failure: string): Event
     severity: "bad",
     text: `keeps its log, because ${failure}`,
     details: { index: snapshot.lastIncludedIndex, term: snapshot.lastIncludedTerm },
-  };
-}
-
-export function snapshotReplacing(to: NodeId, index: LogIndex): EventDraft {
-  return {
-    kind: "snapshotRejected",
-    severity: "warning",
-    text: `replaces its snapshot at index ${index}, which ${to} rejected as damaged; check the disks of both nodes`,
-    details: { to, index },
   };
 }
 

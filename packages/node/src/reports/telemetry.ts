@@ -18,7 +18,6 @@ import {
   snapshotDamaged,
   snapshotInstalled,
   snapshotRejected,
-  snapshotReplacing,
   snapshotSending,
   snapshotTaken,
 } from "./snapshot-events.ts";
@@ -209,10 +208,6 @@ export class Telemetry implements DriverObserver<KvResult> {
 
   onSnapshotDamaged(from: NodeId, name: SnapshotName): void {
     this.emit(snapshotDamaged(from, name));
-  }
-
-  onSnapshotReplacing(follower: NodeId, index: LogIndex): void {
-    this.emit(snapshotReplacing(follower, index));
   }
 
   onSnapshotRejected(name: SnapshotName, failure: string): void {

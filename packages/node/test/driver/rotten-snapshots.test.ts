@@ -5,28 +5,26 @@ import { SnapshotCluster } from "./snapshot-cluster.ts";
 
 /** Three nodes. `isSound` says whether a snapshot that has not rotted arrives intact. */
 function createScene(isSound = true) {
-  const rotten: Buffer[] = [];
-  const cluster = new SnapshotCluster(["n1", "n2", "n3"], {
-    isSound: (bytes) => isSound && !rotten.some((file) => file.equals(bytes)),
-  });
+  const cluster = new SnapshotCluster(["n1", "n2", "n3"], { isSound: () => isSound });
   for (const id of cluster.ids) cluster.start(id);
   const leader = cluster.leader();
   const follower: NodeId = leader === "n1" ? "n2" : "n1";
-  const { driver, machine } = cluster.life(leader);
-  /** Makes the follower need a snapshot, after which the leader applies one more entry. */
+  const { driver } = cluster.life(leader);
+  /** Makes the follower need a snapshot, after which nothing is written. */
   const fallBehind = (entryBytes: number, rots: boolean): void => {
     cluster.crash(follower);
     cluster.write(10, entryBytes);
     driver.takeSnapshot();
-    if (rots) rotten.push(machine.tape);
     cluster.runFor(100);
-    cluster.write(1, 10);
+    const { files, recovered } = cluster.disk(leader);
+    const { lastIncludedIndex, lastIncludedTerm } = recovered.snapshot;
+    if (rots) assert.ok(files.rot(lastIncludedIndex, lastIncludedTerm, (size) => size - 1));
     cluster.told.length = 0;
     cluster.start(follower);
   };
   const count = (event: string): number =>
     cluster.told.filter((text) => text.startsWith(`${leader}: ${event}`)).length;
-  return { cluster, follower, fallBehind, count };
+  return { cluster, leader, follower, fallBehind, count };
 }
 
 for (const entryBytes of [10, 100_000]) {
@@ -36,13 +34,13 @@ for (const entryBytes of [10, 100_000]) {
       fallBehind(entryBytes, rots);
       cluster.runUntilEqual(follower);
       const copies = cluster.told.filter((text) => text.includes("damaged")).length;
-      assert.deepEqual([count("replacing"), count("taken")], rots ? [1, 1] : [0, 0]);
+      assert.equal(count("lost"), rots ? 1 : 0);
       assert.ok(copies <= 3, `${copies} damaged copies`);
     }
   });
 }
 
-test("snapshots: a follower that rejects every snapshot costs its leader only one more", () => {
+test("snapshots: a follower that rejects every snapshot makes its leader write no other", () => {
   const { cluster, follower, fallBehind, count } = createScene(false);
   fallBehind(10, false);
   for (let round = 0; round < 10; round++) {
@@ -51,5 +49,13 @@ test("snapshots: a follower that rejects every snapshot costs its leader only on
     cluster.crash(follower);
     cluster.start(follower);
   }
-  assert.deepEqual([count("replacing"), count("taken")], [1, 1]);
+  assert.deepEqual([count("lost"), count("taken")], [0, 0]);
+});
+
+test("snapshots: a rotten snapshot is replaced although nothing can commit without its recipient", () => {
+  const { cluster, leader, follower, fallBehind } = createScene();
+  fallBehind(10, true);
+  for (const id of cluster.ids) if (id !== leader && id !== follower) cluster.crash(id);
+  cluster.runUntilEqual(follower);
+  cluster.write(1, 10);
 });

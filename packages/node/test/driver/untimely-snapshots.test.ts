@@ -60,7 +60,6 @@ test("snapshots: if the leader takes a new snapshot just as a transfer starts, I
       send: (_to, { lastIncludedIndex }) => sent.push(lastIncludedIndex),
       isDelivering: () => false,
       wouldCompact: () => false,
-      onRejected: () => undefined,
       onSending: () => undefined,
     },
     { ...snapshot, lastIncludedIndex: 1 },

@@ -109,6 +109,26 @@ test("lost files: a snapshot file with only a changed timestamp is not reported 
   await storage.close();
 });
 
+test("lost files: a recheck finds rot that left the file's time alone, and readers learn of the repair", async (t) => {
+  const touch = "touch -t 200101010000 snapshots/1-1.snap";
+  const { directory, storage, point } = await change(t, touch);
+  const { snapshots } = storage;
+  const reader = snapshots.open();
+  snapshots.recheck();
+  assert.equal(await snapshots.findLoss(), null);
+  const rot = `echo x | dd of=snapshots/1-1.snap bs=1 seek=500 conv=notrunc 2>&1; ${touch}`;
+  execFileSync("sh", ["-c", rot], { cwd: directory });
+  assert.equal(await snapshots.findLoss(), null);
+  snapshots.recheck();
+  assert.match((await snapshots.findLoss()) ?? "", /was overwritten/u);
+  storage.volume.reclaim();
+  assert.equal(reader?.isReplaced, false);
+  await makeSnapshot(storage, point);
+  assert.equal(reader.isReplaced, true);
+  reader.close();
+  await storage.close();
+});
+
 test("lost files: storage closes a deleted snapshot file to free its disk space", async (t) => {
   const { directory, storage, point } = await change(t, "true");
   const isOpen = (): boolean => {

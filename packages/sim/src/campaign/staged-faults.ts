@@ -63,8 +63,6 @@ export async function checkRottenSnapshot(
   await cluster.runUntil(isStored, STEP_LIMIT_US);
   cluster.trace.record("rot", leader.id, leader.disk.snapshot.lastIncludedIndex);
   leader.corruptSnapshot((sizeBytes) => random.below(sizeBytes));
-  // A store at level 1 has no entry that a leader could write by itself, and a snapshot needs one.
-  if (plan.store === null) writer.write(leader, 1, 0);
   reconnect();
   await requireCatchUp(cluster, follower, `after the snapshot of ${leader.id} had rotted`);
 }

@@ -88,7 +88,8 @@ export class DeviceDirectory extends SimDirectory implements NodeDirectory {
     return this.#isFull ? "full" : super.state();
   }
 
-  whenSnapshotLost(onChange: (loss: string | null) => void): void {
+  override whenSnapshotLost(onChange: (loss: string | null) => void): void {
+    super.whenSnapshotLost(onChange);
     const { device, process } = this.#context;
     device.onSnapshotLossChange = (loss) => process.soon(() => onChange(loss));
   }
@@ -158,5 +159,6 @@ function deviceLimitedSnapshotStore(store: SnapshotStore, context: DeviceContext
     receive: (name, totalBytes, onDiscarded) =>
       withDeviceLimits(store.receive(name, totalBytes), onDiscarded),
     open: () => store.open(),
+    recheck: () => store.recheck(),
   };
 }

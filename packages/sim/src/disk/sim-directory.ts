@@ -14,6 +14,7 @@ export interface SimDirectoryOptions {
   readonly identity: SimIdentity;
   readonly addresses: ReadonlyMap<NodeId, string>;
   readonly isFull: () => boolean;
+  readonly whenSnapshotLost?: (onChange: (loss: string | null) => void) => void;
   /** Calls `done` after the time that a small synced write takes. */
   readonly afterSync: (done: () => void) => void;
 }
@@ -74,6 +75,10 @@ export class SimDirectory implements NodeDirectory {
 
   requireStoreLevel(level: number): void {
     this.#options.identity.requiredStoreLevel = Math.max(this.requiredLevel, level);
+  }
+
+  whenSnapshotLost(onChange: (loss: string | null) => void): void {
+    this.#options.whenSnapshotLost?.(onChange);
   }
 
   state(): "ok" | "full" {

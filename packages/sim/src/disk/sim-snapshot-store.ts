@@ -198,15 +198,35 @@ export interface SimSnapshotStoreOptions {
 
 /** A simulated {@link SnapshotStore}, for one process. */
 export class SimSnapshotStore implements SnapshotStore {
+  /** Called when `recheck` finds the current file damaged. */
+  onLost: () => void = () => undefined;
   readonly #options: SimSnapshotStoreOptions;
+  #lostFile: SimFile | null = null;
 
   constructor(options: SimSnapshotStoreOptions) {
     this.#options = options;
   }
 
+  /** Whether the current file was found damaged. */
+  get isLost(): boolean {
+    return this.#lostFile !== null && this.#lostFile === this.#currentFile();
+  }
+
+  recheck(): void {
+    const { later, readLater = later } = this.#options;
+    readLater(() => {
+      const file = this.#currentFile();
+      if (file === null || this.isLost || matchesSnapshotId(file.name, bytesOf(file))) return;
+      this.#lostFile = file;
+      this.onLost();
+    });
+  }
+
   create(lastIncludedIndex: LogIndex, lastIncludedTerm: Term): SnapshotWriter {
     const { files, later } = this.#options;
     const file = files.create({ lastIncludedIndex, lastIncludedTerm, snapshotId: "" }, null);
+    // A file that replaces a lost one at the same index is current as soon as it is complete.
+    let isRepair = false;
     const callGuard = new CallGuard(later);
     return {
       get name() {
@@ -220,13 +240,16 @@ export class SimSnapshotStore implements SnapshotStore {
         callGuard.begin(() => {
           const bytes = bytesOf(file);
           file.name = { ...file.name, snapshotId: contentId(bytes) };
+          const wasLost = this.isLost;
           file.isWhole = passesCheck(bytes, check);
+          isRepair = wasLost && file === this.#currentFile();
+          if (isRepair) files.remove(this.#lostFile as SimFile);
           done();
         });
       },
       abort: () => {
         callGuard.end();
-        files.remove(file);
+        if (!isRepair) files.remove(file);
       },
     };
   }
@@ -270,15 +293,18 @@ export class SimSnapshotStore implements SnapshotStore {
   }
 
   open(): SnapshotReader | null {
-    const { files, current, later, readLater = later } = this.#options;
-    const { lastIncludedIndex, lastIncludedTerm } = current();
-    const file = files.wholeAt(lastIncludedIndex, lastIncludedTerm);
+    const { later, readLater = later } = this.#options;
+    const file = this.#currentFile();
     if (file === null) return null;
     file.pieces = [bytesOf(file)];
     const callGuard = new CallGuard(readLater);
+    const isReplaced = (): boolean => file !== this.#currentFile();
     return {
       name: file.name,
       totalBytes: file.sizeBytes,
+      get isReplaced() {
+        return isReplaced();
+      },
       read: (offset, into, done) => {
         callGuard.begin(() => {
           // The file may have rotted since it was opened.
@@ -290,6 +316,11 @@ export class SimSnapshotStore implements SnapshotStore {
       },
       close: () => callGuard.end(),
     };
+  }
+
+  #currentFile(): SimFile | null {
+    const { lastIncludedIndex, lastIncludedTerm } = this.#options.current();
+    return this.#options.files.wholeAt(lastIncludedIndex, lastIncludedTerm);
   }
 }
 

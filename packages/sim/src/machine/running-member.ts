@@ -2,7 +2,6 @@ import type { SeededRandom } from "@quorate/wire/random";
 import { InvariantViolation } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { KvResult } from "@quorate/node/internal/kv/commands/kv-result";
 import { KvStateMachine } from "@quorate/node/internal/kv/kv-state-machine";
-import type { SnapshotStore } from "@quorate/node/internal/ports/snapshot-store";
 import { RaftCore } from "@quorate/node/internal/raft/index";
 import type { DriverObserver } from "@quorate/node/internal/driver/driver-outcomes";
 import type { CreateCore, RaftDriver } from "@quorate/node/internal/driver/raft-driver";
@@ -18,6 +17,8 @@ import { SqliteSimStorage } from "../disk/sqlite-sim-storage.ts";
 import type { BootContext } from "./node-settings.ts";
 import type { MemberData } from "../disk/sim-volume.ts";
 import { forkInvariantChecker } from "../disk/sim-volume.ts";
+
+const REPAIR_CHECK_MS = 50;
 
 /**
  * One run of a simulated cluster member, from its start until it crashes. The member runs the real
@@ -126,6 +127,7 @@ export class RunningMember {
     const { raft, diskSpeed, createObserver } = settings;
     const { stateMachine, storage } = this;
     const checkingObserver = this.#createObserver();
+    const snapshots = this.#createSnapshots(random.fork("snapshots"));
     return {
       ...this.#bootContext,
       config: { ...raft, nodeId: id },
@@ -133,7 +135,8 @@ export class RunningMember {
       data: this.data,
       directory: {
         storage,
-        snapshots: this.#createSnapshots(random.fork("snapshots")),
+        snapshots,
+        whenSnapshotLost: (onChange) => this.#monitorSnapshot(snapshots, onChange),
         identity,
         isFull: () => disk.trouble.isFull,
         afterSync: (done) => {
@@ -207,12 +210,24 @@ export class RunningMember {
     if (checker.checksStore) checker.history.store.checkStore(id, index, this.stateMachine, true);
   }
 
-  #createSnapshots(random: SeededRandom): SnapshotStore {
+  /** Stands for `SnapshotMonitor`. */
+  #monitorSnapshot(snapshots: SimSnapshotStore, onChange: (loss: string | null) => void): void {
+    const awaitRepair = (): void => {
+      if (snapshots.isLost) this.process.after(REPAIR_CHECK_MS, awaitRepair);
+      else onChange(null);
+    };
+    snapshots.onLost = () => {
+      onChange("its snapshot was overwritten");
+      awaitRepair();
+    };
+  }
+
+  #createSnapshots(random: SeededRandom): SimSnapshotStore {
     const { world, settings } = this.#bootContext;
     const { diskSpeed, snapshots } = settings;
     const create =
       world.componentOverrides.createSnapshots ??
-      ((options): SnapshotStore => new SimSnapshotStore(options));
+      ((options): SimSnapshotStore => new SimSnapshotStore(options));
     return create({
       files: this.data.snapshots,
       current: () => this.data.disk.snapshot,

@@ -162,11 +162,17 @@ export class FileSnapshotStore implements SnapshotStore {
     return current === this.#current ? current.lossReason : this.findLoss();
   }
 
+  /** Rot leaves the modification time alone. Forgetting it makes `findLoss` read the file. */
+  recheck(): void {
+    if (this.#current !== null) this.#current.mtimeMs = Number.NaN;
+  }
+
   open(): SnapshotReader | null {
     const stored = this.#current;
     if (stored === null || stored.isReplaced) return null;
     stored.readerCount += 1;
-    return new FileSnapshotReader(this.#disk, stored, () => this.#closeIfUnused(stored));
+    const isCurrent = (): boolean => stored === this.#current;
+    return new FileSnapshotReader(this.#disk, stored, isCurrent, () => this.#closeIfUnused(stored));
   }
 
   /**
@@ -319,16 +325,27 @@ class FileSnapshotReader implements SnapshotReader {
   readonly totalBytes: number;
   readonly #disk: SnapshotDisk;
   readonly #stored: StoredSnapshot;
+  readonly #isCurrent: () => boolean;
   readonly #onClosed: () => void;
   #isClosed = false;
   #lastRead: Promise<unknown> = Promise.resolve();
 
-  constructor(disk: SnapshotDisk, stored: StoredSnapshot, onClosed: () => void) {
+  constructor(
+    disk: SnapshotDisk,
+    stored: StoredSnapshot,
+    isCurrent: () => boolean,
+    onClosed: () => void,
+  ) {
     this.name = stored.name;
     this.totalBytes = stored.totalBytes;
     this.#disk = disk;
     this.#stored = stored;
+    this.#isCurrent = isCurrent;
     this.#onClosed = onClosed;
+  }
+
+  get isReplaced(): boolean {
+    return !this.#isCurrent();
   }
 
   read(offset: number, into: Uint8Array, done: (chunk: Uint8Array) => void): void {
