@@ -46,7 +46,9 @@ async function writeOverride(terminal: Terminal): Promise<void> {
     return Number.isNaN(hard) ? wanted : Math.min(hard, wanted);
   };
   const ulimits = { nofile: await limit("-n", 65_536), nproc: await limit("-u", 4096) };
-  const [node, tool] = [{ ulimits }, { ulimits, volumes: ["../archive:/archive"] }];
+  // The proof makes its own base image, and reaches no registry.
+  const node = { ulimits, build: { pull: false } };
+  const tool = { ...node, volumes: ["../archive:/archive"] };
   const services = { n1: node, n2: node, n3: node, quorate: tool, archiver: tool };
   writeFileSync(join(terminal.folder, "prod/compose.override.yaml"), JSON.stringify({ services }));
 }

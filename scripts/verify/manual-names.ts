@@ -38,7 +38,7 @@ const THIRD_PARTY_NAMES = {
   npm: ["--allow-git", "--ignore-scripts", "--include", "--omit"],
   esbuild: ["--banner", "--bundle", "--external", "--outfile", "--platform"],
   etcdctl: ["--cacert", "--cert", "--cluster", "--dial-timeout", "--key", "--peer-urls"],
-  deployment: ["--build", "--entrypoint", "--from-file", "--now", "--rm"],
+  deployment: ["--build", "--format", "--from-file", "--now", "--pull", "--rm"],
   compose: ["--force-recreate", "--no-deps"],
   kubectl: [
     "--cascade",

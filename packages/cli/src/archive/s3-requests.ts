@@ -5,6 +5,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { AwsV4Signer } from "aws4fetch";
 
 import { type HttpReply, HttpTransport } from "./http-transport.ts";
+import { failureText, type S3Keys } from "./s3-credentials.ts";
 import type { S3Settings } from "./s3-settings.ts";
 import { elementsIn, elementText } from "./s3-xml.ts";
 import { TargetError } from "./target.ts";
@@ -64,6 +65,8 @@ const TRANSIENT_CODES = new Set([
   "XAmzContentSHA256Mismatch",
 ]);
 
+const EXPIRED_CODES = new Set(["ExpiredToken", "TokenRefreshRequired"]);
+
 /**
  * A 403 is blamed on clock skew if our clock differs from the server's by more than this. S3
  * rejects signatures at a skew of 15 minutes.
@@ -122,9 +125,36 @@ export class S3Requests {
     return this.#hasServerReplied && (!this.#failsFast || "partNumber" in query);
   }
 
-  async #attempt(request: S3Request): Promise<HttpReply | TargetError> {
+  async #attempt(request: S3Request, hasNewKeys = false): Promise<HttpReply | TargetError> {
+    const { credentials } = this.#settings;
+    const keys = await credentials.current().catch((cause: Error) => cause);
+    if (keys instanceof Error) {
+      const why = [`${credentials.source} gave no new credentials: ${failureText(keys)}`];
+      return new TargetError("unreachable", this.#failureMessage(request), { why, cause: keys });
+    }
     const signedAtMs = Date.now() + this.#clockOffsetMs;
-    const { url, headers } = await this.#sign(request, signedAtMs);
+    const reply = await this.#exchange(request, keys, signedAtMs);
+    if (reply instanceof TargetError || isSuccess(request, reply)) return reply;
+    const { status, body } = reply;
+    const serverMs = Date.parse(reply.headers.date ?? "");
+    if (status === 403 && Math.abs(serverMs - signedAtMs) > CLOCK_SKEW_THRESHOLD_MS) {
+      this.#clockOffsetMs = serverMs - Date.now();
+      const why = [`this machine's clock differs from the server's, ${reply.headers.date}`];
+      return new TargetError("unreachable", this.#failureMessage(request), { why });
+    }
+    // Keys can expire on the way, or by another clock than ours. After a 403 they may be revoked.
+    if (status === 403) credentials.discard(keys);
+    const hasExpired = EXPIRED_CODES.has(elementText(body.toString("utf8", 0, 4096), "Code") ?? "");
+    if (hasExpired && credentials.discard(keys) && !hasNewKeys) return this.#attempt(request, true);
+    return this.#replyError(request, reply);
+  }
+
+  async #exchange(
+    request: S3Request,
+    keys: S3Keys,
+    atMs: number,
+  ): Promise<HttpReply | TargetError> {
+    const { url, headers } = await this.#sign(request, keys, atMs);
     let reply: HttpReply;
     try {
       reply = await this.#transport.exchange(url, {
@@ -144,30 +174,20 @@ export class S3Requests {
       return new TargetError("unreachable", this.#failureMessage(request), { why, cause });
     }
     this.#hasServerReplied = true;
-    const { status, body } = reply;
-    if (request.acceptedStatuses?.includes(status) === true) return reply;
-    const hasExpectedXmlRoot =
-      request.expectedXmlRoot === undefined ||
-      elementsIn(String(body), request.expectedXmlRoot).length > 0;
-    if (status >= 200 && status < 300 && hasExpectedXmlRoot) return reply;
-    const serverMs = Date.parse(reply.headers.date ?? "");
-    if (status === 403 && Math.abs(serverMs - signedAtMs) > CLOCK_SKEW_THRESHOLD_MS) {
-      this.#clockOffsetMs = serverMs - Date.now();
-      const why = [`this machine's clock differs from the server's, ${reply.headers.date}`];
-      return new TargetError("unreachable", this.#failureMessage(request), { why });
-    }
-    return this.#replyError(request, reply);
+    return reply;
   }
 
-  #sign(request: S3Request, atMs: number): Promise<{ url: URL; headers: Headers }> {
-    const { bucketUrl, prefix, region, credentials } = this.#settings;
+  #sign(request: S3Request, keys: S3Keys, atMs: number): Promise<{ url: URL; headers: Headers }> {
+    const { bucketUrl, prefix, region } = this.#settings;
     const { method, name, query = {}, body } = request;
     const key = "list-type" in query ? "" : (prefix + name).split("/").map(awsUriEncode).join("/");
     const search = Object.entries(query).map(([field, value]) => `${field}=${awsUriEncode(value)}`);
     const hashBody = (algorithm: string): ReturnType<typeof createHash> =>
       createHash(algorithm).update(body ?? "");
     return new AwsV4Signer({
-      ...credentials,
+      accessKeyId: keys.accessKeyId,
+      secretAccessKey: keys.secretAccessKey,
+      ...(keys.sessionToken === undefined ? {} : { sessionToken: keys.sessionToken }),
       service: "s3",
       region,
       method,
@@ -224,8 +244,8 @@ export class S3Requests {
       return new TargetError("unreachable", this.#failureMessage(request), { why });
     }
     why.push(
-      status === 403
-        ? "check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and the key's permissions on the bucket"
+      status === 403 || EXPIRED_CODES.has(code)
+        ? `check the credentials from ${this.#settings.credentials.source}, and their permissions on the bucket`
         : "check that the bucket exists, and the AWS_* variables",
     );
     return new TargetError("denied", this.#failureMessage(request), { why });
@@ -235,6 +255,14 @@ export class S3Requests {
     const action = { GET: "read", PUT: "written", POST: "written", DELETE: "deleted" }[method];
     return `${this.location}/${name} cannot be ${action}`;
   }
+}
+
+function isSuccess(request: S3Request, { status, body }: HttpReply): boolean {
+  if (request.acceptedStatuses?.includes(status) === true) return true;
+  const hasExpectedXmlRoot =
+    request.expectedXmlRoot === undefined ||
+    elementsIn(String(body), request.expectedXmlRoot).length > 0;
+  return status >= 200 && status < 300 && hasExpectedXmlRoot;
 }
 
 /** The bucket's actual region, if a redirect or a signature error names it. */

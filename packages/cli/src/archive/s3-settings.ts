@@ -1,6 +1,7 @@
 import type { Environment } from "../shell/environment.ts";
 import { environmentValue } from "../shell/environment.ts";
 import { CommandError } from "../shell/errors.ts";
+import { credentialsFromVariables, type S3Credentials } from "./s3-credentials.ts";
 import { proxyFor } from "./web-proxy.ts";
 
 interface S3Location {
@@ -14,11 +15,7 @@ export interface S3Settings extends S3Location {
   readonly bucketUrl: string;
   readonly proxy: URL | null;
   readonly region: string;
-  readonly credentials: {
-    readonly accessKeyId: string;
-    readonly secretAccessKey: string;
-    readonly sessionToken?: string;
-  };
+  readonly credentials: S3Credentials;
 }
 
 /** @throws CommandError `usage` unless the text is `s3://BUCKET` or `s3://BUCKET/PREFIX`. */
@@ -35,11 +32,11 @@ function parseS3Location(text: string): S3Location {
   return { bucket, prefix: parts.map((part) => `${part}/`).join("") };
 }
 
-/**
- * Reads the settings from the `AWS_*` environment variables. Profiles and instance metadata are
- * never used for credentials.
- */
-export function readS3Settings(archiveUrl: string, environment: Environment): S3Settings {
+/** Reads the settings from the `AWS_*` environment variables. Without keys there, `credentials` is null. */
+export function readS3Settings(
+  archiveUrl: string,
+  environment: Environment,
+): Omit<S3Settings, "credentials"> & { readonly credentials: S3Credentials | null } {
   const location = parseS3Location(archiveUrl);
   const readVariable = (variable: string, parse = parseSecret): string | null =>
     environmentValue(environment, variable, parse);
@@ -52,17 +49,11 @@ export function readS3Settings(archiveUrl: string, environment: Environment): S3
     readVariable("AWS_ENDPOINT_URL", parseEndpoint);
   const accessKeyId = readVariable("AWS_ACCESS_KEY_ID");
   const secretAccessKey = readVariable("AWS_SECRET_ACCESS_KEY");
-  const sessionToken = readVariable("AWS_SESSION_TOKEN");
-  if (accessKeyId === null || secretAccessKey === null) {
-    throw new CommandError(
-      "usage",
-      `${archiveUrl} needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY`,
-      {
-        why: [
-          "credentials are read only from the environment, not from a profile or an instance role",
-        ],
-      },
-    );
+  const sessionToken = readVariable("AWS_SESSION_TOKEN") ?? undefined;
+  if ((accessKeyId === null) !== (secretAccessKey === null)) {
+    throw new CommandError("usage", "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY go together", {
+      try: ["set both, or neither for a profile or a role"],
+    });
   }
   const bucketUrl =
     endpoint === null ? amazonUrl(location.bucket, region) : `${endpoint}/${location.bucket}`;
@@ -71,11 +62,10 @@ export function readS3Settings(archiveUrl: string, environment: Environment): S3
     region,
     bucketUrl,
     proxy: proxyFor(new URL(bucketUrl), environment),
-    credentials: {
-      accessKeyId,
-      secretAccessKey,
-      ...(sessionToken === null ? {} : { sessionToken }),
-    },
+    credentials:
+      accessKeyId === null || secretAccessKey === null
+        ? null
+        : credentialsFromVariables({ accessKeyId, secretAccessKey, sessionToken }),
   };
 }
 

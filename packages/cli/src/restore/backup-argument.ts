@@ -10,7 +10,7 @@ import type { CommandContext } from "../input/context.ts";
 import type { PointInTimeFlags } from "../input/point-in-time.ts";
 import { makeScratchFolder } from "../process/scratch-folder.ts";
 import { CommandError } from "../shell/errors.ts";
-import { resolveArchive, runArchiveJob } from "./archive-job.ts";
+import { findArchive, runArchiveJob } from "./archive-job.ts";
 import { restoreRefusedError, timeText } from "./archive-wording.ts";
 
 /** The path that represents standard input, which the user selects with `--from -`. */
@@ -43,7 +43,7 @@ export async function openBackupArgument(
   context: CommandContext,
   { from, to, toRev }: PointInTimeFlags & { readonly from?: string },
 ): Promise<BackupArgument | null> {
-  const location = from === undefined ? null : resolveArchive(from);
+  const location = from === undefined ? null : await findArchive(from, context.environment);
   if (location !== null) {
     return openArchive(context, location, { revision: toRev, timeMs: to?.getTime() });
   }

@@ -20,6 +20,8 @@ const QUOTED_TEXT_PATTERNS: Readonly<Record<string, RegExp>> = {
   "`": /^[^`]*(?=`)/u,
 };
 const ESCAPES: Readonly<Record<string, string>> = { n: "\n", r: "\r", '"': '"', "\\": "\\" };
+/** What was probably meant for a shell to expand. It passes a password such as `pa$sword`. */
+const SHELL_EXPANSION = /`|\$[{(]|(?<!\w)\$[A-Za-z_]|\$[A-Z_]{2}/u;
 const LISTED_LINES_MAX = 5;
 
 /**
@@ -38,18 +40,31 @@ const WARNINGS = {
  * between common .env parsers.
  */
 export function decodeEnv(lines: readonly string[]): DecodedKeys {
-  return new EnvReader(lines).read();
+  return new EnvReader(lines, "warn").read();
+}
+
+/**
+ * Like {@link decodeEnv}, for a file of settings. Nobody sees a warning about those, so a value
+ * that a shell would have expanded is an error.
+ */
+export function decodeVariables(lines: readonly string[]): Record<string, string> {
+  const reader = new EnvReader(lines, "refuse");
+  reader.read();
+  return Object.fromEntries(reader.values);
 }
 
 class EnvReader {
+  readonly values: Map<string, string> = new Map();
+  readonly #onVariable: "warn" | "refuse";
   readonly #lines: readonly string[];
   readonly #keys: Map<string, KeyWithLineNumber> = new Map();
   readonly #lineNumbersByWarning: Map<keyof typeof WARNINGS, number[]> = new Map();
   /** The number of lines that have been read. */
   #linesRead = 0;
 
-  constructor(lines: readonly string[]) {
+  constructor(lines: readonly string[], onVariable: "warn" | "refuse") {
     this.#lines = lines;
+    this.#onVariable = onVariable;
   }
 
   read(): DecodedKeys {
@@ -86,12 +101,18 @@ class EnvReader {
     const pattern = QUOTED_TEXT_PATTERNS[quote];
     let value =
       pattern === undefined ? parseUnquoted(rest) : this.#readQuoted(rest.trimStart(), pattern);
+    if (this.#onVariable === "refuse" && quote !== "'" && SHELL_EXPANSION.test(quote + value)) {
+      throw new InvalidLineError(
+        "has a $ or ` that is not expanded: write the value itself, in single quotes",
+      );
+    }
     if (quote !== "'" && /\$[{(]|(?<!\w)\$[A-Z_]{2}/u.test(value)) this.#warn("variable", line);
     if (quote === '"') {
       if (value.includes("\\\\")) this.#warn("backslash", line);
       value = value.replaceAll(/\\(.)/gu, (escape, letter: string) => ESCAPES[letter] ?? escape);
     }
     if (this.#keys.has(name)) this.#warn("repeated", line);
+    this.values.set(name, value);
     this.#keys.set(name, {
       ...validatedKeyLine(Buffer.from(name), Buffer.from(value), false),
       line,

@@ -73,7 +73,8 @@ async function scriptedTarget(
   t.after(() => setDefaultCACertificates(TRUSTED));
   const AWS_ENDPOINT_URL = `https://localhost:${await listen(t, server)}`;
   const variables = { ...KEYS, AWS_ENDPOINT_URL, AWS_SESSION_TOKEN: "token", HTTPS_PROXY: proxy };
-  const settings = readS3Settings("s3://bucket/p", variables);
+  const read = readS3Settings("s3://bucket/p", variables);
+  const settings = { ...read, credentials: read.credentials ?? assert.fail() };
   const timing = { idleTimeoutMs: idleMs, retryDelaysMs: [0, 0, 0, 0, 0] };
   return { target: new S3Target(settings, { signal, failsFast, timing }), requests };
 }

@@ -1,11 +1,9 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { test } from "node:test";
 
-import { temporaryFolder } from "@quorate/testkit/temporary-folder";
-import { ARCHIVER_SERVICE, archiverManifests } from "../../src/deploy/archiver.ts";
+import { ARCHIVER_SERVICE, ARCHIVER_UNIT, archiverManifests } from "../../src/deploy/archiver.ts";
+import { parseKubernetesTarget } from "../../src/deploy/kubernetes.ts";
 
 const MANIFESTS = {
   Compose: ARCHIVER_SERVICE.replaceAll("$$", () => "$"),
@@ -13,18 +11,29 @@ const MANIFESTS = {
 };
 
 for (const [platform, text] of Object.entries(MANIFESTS)) {
-  test(`${platform}: settings in archiver.env override environment variables, which override the defaults`, (t) => {
-    const folder = temporaryFolder(t);
-    const script = (/\[sh, -c, '(.*)'\]/u.exec(text)?.[1] ?? "")
-      .replaceAll("/etc/quorate/archiver", folder)
-      .replace("exec quorate", "echo");
-    const commandWith = (env: NodeJS.ProcessEnv, file: string): string => {
-      writeFileSync(join(folder, "archiver.env"), `ARCHIVE_TARGET=/a\n${file}\n`);
-      return execFileSync("/bin/sh", ["-c", script], { env, encoding: "utf8" });
-    };
-    const own = { ARCHIVE_RETENTION: "90d", ARCHIVE_HTTP_LISTEN: "[::]:1" };
-    assert.match(commandWith({}, ""), /--retention 7d --http-listen 0\.0\.0\.0:9380 /u);
-    assert.match(commandWith(own, ""), /--retention 90d --http-listen \[::\]:1 /u);
-    assert.match(commandWith(own, "ARCHIVE_RETENTION=30d"), /--retention 30d /u);
+  test(`${platform}: the archiver is given archiver.env unread, and variables override the defaults`, () => {
+    const script = (/\[sh, -c, '(.*)'\]/u.exec(text)?.[1] ?? "").replace(
+      "exec quorate",
+      "printenv ARCHIVE_RETENTION ARCHIVE_HTTP_LISTEN; echo",
+    );
+    const outputWith = (env: NodeJS.ProcessEnv): string =>
+      execFileSync("/bin/sh", ["-c", script], {
+        env: { ...process.env, ...env },
+        encoding: "utf8",
+      });
+    assert.match(outputWith({}), /^7d\n0\.0\.0\.0:9380\narchive \S+\/archiver\.env /u);
+    assert.match(outputWith({ ARCHIVE_RETENTION: "90d" }), /^90d\n/u);
   });
 }
+
+test("systemd: the archiver is given archiver.env unread", () => {
+  assert.doesNotMatch(ARCHIVER_UNIT.text, /^EnvironmentFile=/mu);
+  assert.match(ARCHIVER_UNIT.text, /^LoadCredential=archiver\.env:/mu);
+  assert.match(ARCHIVER_UNIT.text, /quorate archive \$\{CREDENTIALS_DIRECTORY\}\/archiver\.env /u);
+});
+
+test("Kubernetes: the namespace is read with either kind of quotes, or none", () => {
+  for (const value of ["shop", '"shop"', "'shop'"]) {
+    assert.equal(parseKubernetesTarget(`metadata:\n  namespace: ${value}\n`).namespace, "shop");
+  }
+});

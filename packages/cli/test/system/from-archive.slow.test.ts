@@ -1,14 +1,26 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
-import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { once } from "node:events";
+import {
+  existsSync,
+  globSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { dirname, join } from "node:path";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
 import { SeededRandom } from "@quorate/wire/random";
 import { encodeCommand } from "../../../node/src/kv/commands/command-codec.ts";
 import { MemoryArchive } from "../../../node/test/archive/memory-archive.ts";
 import { type Identity, Recording, timeAt } from "../../../node/test/archive/recording.ts";
 import { writeClusterFile } from "../../src/local-cluster/folders/cluster-file.ts";
 import { LocalCluster } from "../../src/local-cluster/local-cluster.ts";
+import { exitCodeOf } from "../../src/shell/exit-codes.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 
 const DAYS = ["monday", "tuesday", "wednesday", "thursday"];
@@ -117,4 +129,59 @@ test("a full backup in a newer format asks for an upgrade, unless its checksum i
   const newer = await quorate.fail(8, "snapshot", "status", root);
   assert.match(newer.stderr, /format 257[^]*upgrade Quorate/u);
   assert.match((await quorate.fail(1, "up", "--from", full)).stderr, /upgrade Quorate/u);
+});
+
+/** Serves the folders in `root` as buckets, for reading. Returns the server's URL. */
+async function serveBuckets(t: TestContext, root: string, refused: Set<string>): Promise<string> {
+  const server = createServer((request, response) => {
+    const { pathname, searchParams } = new URL(request.url ?? "", "http://s3");
+    const prefix = searchParams.get("prefix");
+    const path = join(root, decodeURIComponent(pathname), prefix ?? "");
+    if (prefix !== null) {
+      const entries = (existsSync(path) ? readdirSync(path, { withFileTypes: true }) : []).map(
+        (entry) =>
+          entry.isDirectory()
+            ? `<CommonPrefixes><Prefix>${prefix}${entry.name}/</Prefix></CommonPrefixes>`
+            : `<Contents><Key>${prefix}${entry.name}</Key><Size>${readFileSync(join(path, entry.name)).length}</Size></Contents>`,
+      );
+      response.end(
+        `<ListBucketResult><IsTruncated>false</IsTruncated>${entries.join("")}</ListBucketResult>`,
+      );
+    } else if (refused.has(path)) {
+      response.writeHead(403).end("<Error><Code>AccessDenied</Code></Error>");
+    } else if (existsSync(path)) {
+      const bytes = readFileSync(path);
+      const range = { "content-range": `bytes 0-${bytes.length - 1}/${bytes.length}` };
+      response.writeHead(request.headers.range === undefined ? 200 : 206, range).end(bytes);
+    } else response.writeHead(404).end("<Error><Code>NoSuchKey</Code></Error>");
+  });
+  t.after(() => server.close().closeAllConnections());
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+test("restore from a bucket that archiver.env names: a refused read is not damage", async (t) => {
+  const quorate = await LocalQuorate.prepare(t);
+  const refused = new Set(writeArchive(join(quorate.stateHome, "bucket/kv")).slice(-1));
+  const file = join(quorate.stateHome, "archiver.env");
+  const lines = [
+    "ARCHIVE_TARGET=s3://bucket/kv # production",
+    `AWS_ENDPOINT_URL=${await serveBuckets(t, quorate.stateHome, refused)}`,
+    "AWS_ACCESS_KEY_ID=id",
+    "AWS_SECRET_ACCESS_KEY=secret",
+  ];
+  writeFileSync(file, lines.join("\r\n"));
+  const up = ["up", "-n", "1", "--base-port", String(quorate.basePort), "--from", file];
+  for (const command of [["snapshot", "status", file], up]) {
+    const { stdout, stderr } = await quorate.fail(exitCodeOf("denied"), ...command);
+    assert.match(stderr, /\.seg cannot be read[^]*AccessDenied/u);
+    assert.doesNotMatch(stdout + stderr, /damaged|--to/u);
+  }
+  await quorate.succeed(...up, "--to-rev", "3");
+  assert.equal((await quorate.succeed("get", "day")).trim(), "wednesday");
+  refused.clear();
+  assert.match(await quorate.succeed("snapshot", "status", file), /intact/u);
+
+  const commented = await quorate.fail(2, "archive", "s3://bucket/kv # production");
+  assert.match(commented.stderr, /has a comment/u);
 });

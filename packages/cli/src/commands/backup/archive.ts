@@ -4,7 +4,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { type Address, parseAddress } from "@quorate/wire/net";
 import { visibleText } from "@quorate/wire/text";
 
-import { openTarget } from "../../archive/open-target.ts";
+import { loadArchiverEnv } from "../../archive/archiver-env.ts";
+import { isArchiverEnv, isTargetUrl, openTarget } from "../../archive/open-target.ts";
 import {
   type ArchiverPorts,
   initialProgress,
@@ -18,12 +19,13 @@ import type { CommandContext } from "../../input/context.ts";
 import { expandTilde } from "../../input/input-file.ts";
 import { observeProcess, pidNamespaceId, stateOfProcess } from "../../process/process-identity.ts";
 import { formatDuration, parseDuration } from "../../shell/durations.ts";
+import { type Environment, environmentValue } from "../../shell/environment.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { sendRequest } from "../../target/request.ts";
 
 interface ArchiveFlags {
-  readonly retention?: number;
-  readonly httpListen?: Address;
+  readonly retention?: number | undefined;
+  readonly httpListen?: Address | undefined;
 }
 
 const DEFAULT_RETENTION_MS = 7 * 86_400_000;
@@ -35,12 +37,13 @@ const EXAMPLES = `
 Examples:
   quorate archive /mnt/backups/quorate
   quorate archive s3://backups/quorate --retention 30d --http-listen 9380
+  quorate archive prod/archiver/archiver.env          ARCHIVE_TARGET and other variables
   quorate snapshot status /mnt/backups/quorate        check it, and show what it can restore
   quorate init --from /mnt/backups/quorate --to "10m ago"
 
-It needs the role backup, and room for one backup in TMPDIR. For S3 it reads AWS_ACCESS_KEY_ID,
-AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN, AWS_REGION, AWS_ENDPOINT_URL and HTTPS_PROXY. The
-archive is not encrypted. See docs/guides/backup.md.
+It needs the role backup, and room for one backup in TMPDIR. For S3 it takes keys, a profile or a
+role as other AWS programs do, and reads AWS_REGION, AWS_ENDPOINT_URL and HTTPS_PROXY. The
+archive is not encrypted. See docs/guides/backup.md and docs/reference/s3.md.
 `;
 
 /**
@@ -147,14 +150,35 @@ function listenArgument(text: string): Address {
   });
 }
 
-export function addArchiveCommand({ program, runAction }: CommandLine): void {
+/** The archive's location and the flags, of which a file may give those that the command line lacks. */
+function readArguments(
+  target: string,
+  flags: ArchiveFlags,
+  environment: Environment,
+): [string, ArchiveFlags] {
+  if (!isArchiverEnv(target)) {
+    // A unit that lets systemd read the file passes a comment on, and S3 would accept that prefix.
+    if (!isTargetUrl(target) || !/\s#|\p{Cc}/u.test(target)) return [target, flags];
+    throw new CommandError("usage", "the archive's address has a comment or a line end in it", {
+      try: ["give the comment its own line", "quorate archive FILE.env   (reads the file itself)"],
+    });
+  }
+  const location = loadArchiverEnv(target, environment);
+  const read = <T>(variable: string, parse: (text: string) => T): T | undefined =>
+    environmentValue(environment, variable, parse) ?? undefined;
+  const retention = flags.retention ?? read("ARCHIVE_RETENTION", retentionArgument);
+  const httpListen = flags.httpListen ?? read("ARCHIVE_HTTP_LISTEN", listenArgument);
+  return [location, { retention, httpListen }];
+}
+
+export function addArchiveCommand({ program, runAction, processContext }: CommandLine): void {
   program
     .command("archive")
     .summary("keep a continuous backup in a directory or in S3")
     .description(
       "Runs until it is stopped, and keeps full backups and every change in between, so that any second can be restored.",
     )
-    .argument("<target>", "a directory, or s3://BUCKET/PREFIX")
+    .argument("<target>", "a directory, s3://BUCKET/PREFIX, or a .env file that names one")
     .option(
       "--retention <duration>",
       "how far back it can restore (default: 7d)",
@@ -166,7 +190,9 @@ export function addArchiveCommand({ program, runAction }: CommandLine): void {
       listenArgument,
     )
     .addHelpText("after", EXAMPLES)
-    .action((target: string, flags: ArchiveFlags) =>
-      runAction((context) => archive(context, target, flags)),
-    );
+    .action((target: string, flags: ArchiveFlags) => {
+      // This comes first, because the file may set variables of the global options.
+      const settings = readArguments(target, flags, processContext.environment);
+      return runAction((context) => archive(context, ...settings));
+    });
 }

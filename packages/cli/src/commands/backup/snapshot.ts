@@ -18,7 +18,7 @@ import { CommandError, withNextStep } from "../../shell/errors.ts";
 import { openInput, expandTilde } from "../../input/input-file.ts";
 import { throwIfInterrupted } from "../../process/interrupts.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
-import { resolveArchive } from "../../restore/archive-job.ts";
+import { findArchive } from "../../restore/archive-job.ts";
 import { printArchiveStatus } from "./archive-status.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { exitCodeOf } from "../../shell/exit-codes.ts";
@@ -58,7 +58,7 @@ async function checkBackupFile(context: CommandContext, file: string): Promise<B
 
 async function printStatus(context: CommandContext, file: string): Promise<void> {
   const { printer } = context;
-  const archive = resolveArchive(file);
+  const archive = await findArchive(file, context.environment);
   if (archive !== null) return printArchiveStatus(context, archive);
   const backup = await checkBackupFile(context, file);
   printer.line(`✓ ${file === "-" ? "The input" : file} is a complete, intact backup.`);

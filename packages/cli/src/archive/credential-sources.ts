@@ -1,0 +1,139 @@
+/*
+ * Finds the credentials for S3 when the variables have no keys. The order is that of Amazon's SDK,
+ * but only the first source that is configured is asked. The SDK's chain would pass over a broken
+ * one, and sign with the machine's role instead.
+ */
+import { type Environment, environmentValue } from "../shell/environment.ts";
+import { CommandError } from "../shell/errors.ts";
+import { defaultProvider, fromHttp, fromIni } from "./aws-sdk.ts";
+import {
+  failureText,
+  RenewedCredentials,
+  type S3Credentials,
+  type S3Keys,
+} from "./s3-credentials.ts";
+import { tokenServiceHandler } from "./token-service.ts";
+
+interface Source {
+  readonly name: string;
+  /** Each call makes a new provider, because a provider caches its keys. */
+  readonly fetch: () => Promise<S3Keys>;
+}
+
+interface Timing {
+  /** How long a request to a token service may make no progress. */
+  readonly idleTimeoutMs: number;
+  /** The limit on one attempt to get keys, which also covers a profile's `credential_process`. */
+  readonly deadlineMs: number;
+}
+
+const DEFAULT_TIMING: Timing = { idleTimeoutMs: 10_000, deadlineMs: 30_000 };
+const INSTANCE_ROLE = "the instance's role";
+
+/**
+ * The SDK reads `process.env`, so `environment` must agree with it.
+ * @throws CommandError if the source gives no keys now.
+ */
+export async function findCredentials(
+  region: string,
+  environment: Environment,
+  { idleTimeoutMs, deadlineMs }: Timing = DEFAULT_TIMING,
+): Promise<S3Credentials> {
+  const requestHandler = tokenServiceHandler(environment, idleTimeoutMs);
+  // A web identity in a profile reads only the parent's settings, and single sign-on only the
+  // client's. A region among the latter would override the profile's `sso_region`.
+  const options = {
+    clientConfig: { requestHandler },
+    parentClientConfig: { region, requestHandler },
+    ignoreCache: true,
+  };
+  const open = async ({ name, fetch }: Source): Promise<S3Credentials> => {
+    const fetchInTime = (): Promise<S3Keys> => withDeadline(fetch(), deadlineMs);
+    const keys = await fetchInTime().catch((cause: Error) => {
+      throw sourceError(name, cause, environment);
+    });
+    return new RenewedCredentials(name, keys, fetchInTime);
+  };
+  const namedProfile = environmentValue(environment, "AWS_PROFILE", String);
+  const profile = namedProfile ?? "default";
+  try {
+    return await open({
+      name: `the profile "${profile}"${namedProfile === null ? "" : " (AWS_PROFILE)"}`,
+      fetch: () => fromIni({ ...options, profile })(),
+    });
+  } catch (error) {
+    if (!isProfileAbsent((error as Error).cause, profile)) throw error;
+    if (namedProfile !== null) throw absentProfileError(namedProfile);
+  }
+  return open(roleSource(environment, () => defaultProvider(options)()));
+}
+
+/** `fetchByChain` is the SDK's chain, which by now has passed over the variables and the profile. */
+function roleSource(environment: Environment, fetchByChain: Source["fetch"]): Source {
+  const isSet = (variable: string): boolean =>
+    environmentValue(environment, variable, String) !== null;
+  if (isSet("AWS_ROLE_ARN") !== isSet("AWS_WEB_IDENTITY_TOKEN_FILE")) {
+    throw new CommandError("usage", "AWS_ROLE_ARN and AWS_WEB_IDENTITY_TOKEN_FILE go together", {
+      try: ["set both for a web identity, or neither"],
+    });
+  }
+  if (isSet("AWS_ROLE_ARN")) {
+    const name = "the web identity (AWS_ROLE_ARN, AWS_WEB_IDENTITY_TOKEN_FILE)";
+    return { name, fetch: fetchByChain };
+  }
+  const containerVariable = [
+    "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI",
+    "AWS_CONTAINER_CREDENTIALS_FULL_URI",
+  ].find(isSet);
+  if (containerVariable === undefined) return { name: INSTANCE_ROLE, fetch: fetchByChain };
+  // The chain would replace this source's error by a general one.
+  return { name: `the container's role (${containerVariable})`, fetch: async () => fromHttp()() };
+}
+
+/** The SDK has no code for this case. A test holds its sentence. */
+function isProfileAbsent(cause: unknown, profile: string): boolean {
+  const sentence = `Could not resolve credentials using profile: [${profile}]`;
+  return cause instanceof Error && cause.message.startsWith(sentence);
+}
+
+function absentProfileError(profile: string): CommandError {
+  return new CommandError("usage", `the profile "${profile}" is missing, or has no credentials`, {
+    why: [
+      "AWS_PROFILE names it, so no other source is tried",
+      "profiles are in ~/.aws/config and ~/.aws/credentials, or in AWS_CONFIG_FILE and AWS_SHARED_CREDENTIALS_FILE",
+    ],
+    try: ["aws configure list-profiles", "unset AWS_PROFILE"],
+  });
+}
+
+function sourceError(source: string, cause: Error, environment: Environment): CommandError {
+  if (cause instanceof CommandError) return cause;
+  if (source !== INSTANCE_ROLE) {
+    return new CommandError("denied", `${source} gave no credentials for S3`, {
+      why: [failureText(cause)],
+      try: ["repair that source, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"],
+      cause,
+    });
+  }
+  const isDisabled = !["", "false"].includes(environment["AWS_EC2_METADATA_DISABLED"] ?? "");
+  return new CommandError("denied", "there are no credentials for S3", {
+    why: [
+      "no keys, profile, web identity or container's role is configured",
+      isDisabled
+        ? `AWS_EC2_METADATA_DISABLED rules out ${source}`
+        : `the metadata service did not give ${source}: ${failureText(cause)}`,
+    ],
+    try: ["set AWS_PROFILE, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or attach a role"],
+    cause,
+  });
+}
+
+function withDeadline(keys: Promise<S3Keys>, deadlineMs: number): Promise<S3Keys> {
+  const { promise, resolve, reject } = Promise.withResolvers<S3Keys>();
+  const timer = setTimeout(
+    () => reject(new Error(`it did not reply within ${deadlineMs / 1000} s`)),
+    deadlineMs,
+  );
+  keys.then(resolve, reject);
+  return promise.finally(() => clearTimeout(timer));
+}
