@@ -40,6 +40,14 @@ export const SICK_MEMBER_MUTANTS: readonly Mutant[] = [
   },
   {
     ...SICK,
+    name: "tight-read-breaks-other-work",
+    file: MEMORY,
+    find: "nodes.link(endpoint).hasWorkToLose(nodes.paced(RECONNECT_AFTER_MS))",
+    replace: "false",
+    test: "packages/node/test/applications/tight-reads.test.ts",
+  },
+  {
+    ...SICK,
     name: "clients-reconnect-in-every-election",
     file: MEMORY,
     find: "lastMs - sinceMs >= patienceMs",

@@ -343,6 +343,7 @@ class BackupTransfer {
     this.endpoint = endpoint;
     this.estimatedBytes = opened.estimatedBytes;
     this.#handle = opened.handle;
+    calls.context.nodes.link(endpoint).openBackups.add(this);
   }
 
   /** @param limits apply to each request, not to the whole transfer. */
@@ -391,6 +392,8 @@ class BackupTransfer {
       await this.#call({ timeoutMs: CLOSE_TIMEOUT_MS, signal: null }, request);
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
+    } finally {
+      this.#calls.context.nodes.link(this.endpoint).openBackups.delete(this);
     }
   }
 

@@ -16,7 +16,6 @@ export const SICKNESS_CODES: ReadonlySet<RequestErrorCode> = new Set([
   "noLeader",
   "leadershipLost",
   "behind",
-  "tooStale",
   "notMember",
 ] as const);
 
@@ -81,6 +80,17 @@ export class SickMembers {
     // Every other member depends on the leader, so none would do better.
     const isLeader = nodes.leaderEndpoint === endpoint && !nodes.isForwarding;
     if (!isLeader && lastMs - sinceMs >= patienceMs) this.reconnect(endpoint);
+  }
+
+  /**
+   * Like {@link noteFailure}, for a read whose own limit of age or time may be too tight for any
+   * member. That is too little evidence to break other work on the connection. If the member is sick,
+   * that work fails too, and is noted itself.
+   */
+  noteMissedLimit(endpoint: string, waitStartMs: number): void {
+    const nodes = this.#nodes;
+    if (nodes.link(endpoint).hasWorkToLose(nodes.paced(RECONNECT_AFTER_MS))) return;
+    this.noteFailure(endpoint, waitStartMs);
   }
 
   /**
