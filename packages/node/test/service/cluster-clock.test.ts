@@ -158,6 +158,40 @@ test("ClusterClock: an outage is measured from the old leader's last message, no
   assert.equal(member.lead(), 50_000 - 2 * 1500);
 });
 
+test("ClusterClock: a leader that steps down late counts the outage from its last commit", () => {
+  // After a restart, only an outage of over 5 s gets a grace period.
+  for (const [stalledMs, graceMs] of [
+    [5500, 10_000],
+    [4500, 0],
+  ] as const) {
+    const member = new Member({ isRestarted: true });
+    member.newestMs = member.store.clusterTimeMs = member.lead();
+    member.step({ lastLogIndex: 12 });
+    member.idle(1000);
+    member.step({ lastLogIndex: 13 });
+    member.idle(500);
+    member.step({ role: "follower", leaderId: null });
+    member.time.pass(stalledMs - 1500);
+    assert.equal(Math.max(0, member.newestMs - member.lead()), graceMs);
+  }
+});
+
+test("ClusterClock: a successor counts the outage from the last commit too, although it heard the leader later", () => {
+  for (const [isCommitting, graceMs] of [
+    [false, 10_000],
+    [true, 0],
+  ] as const) {
+    const member = new Member({ isRestarted: true });
+    for (const lastLogIndex of [11, 12, 13, 14]) {
+      member.time.pass(500);
+      member.heartbeat();
+      member.step({ lastLogIndex, commitIndex: isCommitting ? lastLogIndex - 1 : 10 });
+    }
+    member.time.pass(3700);
+    assert.equal(member.succeed(), graceMs);
+  }
+});
+
 test("ClusterClock: late messages of a leader that has stepped down do not hide an outage", () => {
   for (const [workedMs, outageMs] of [
     [0, 4300],

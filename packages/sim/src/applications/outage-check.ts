@@ -39,12 +39,10 @@ export interface OutagePlan {
 
 function randomOutagePlan({ random: rootRandom }: Testbed): OutagePlan {
   const random = rootRandom.fork("outages");
-  const outages = Array.from({ length: random.pick([1, 1, 2]) }, () => {
-    const kind = random.pick(OUTAGE_KINDS);
-    // A stalled disk stops nothing until the next write, and outages of up to 5 s are rationed.
-    const unnoticedMs = kind.endsWith("Stalled") ? Math.min(...TTLS_MS) / 2 : 0;
-    return { kind, durationMs: random.between(5000, 13_000) + unnoticedMs };
-  });
+  const outages = Array.from({ length: random.pick([1, 1, 2]) }, () => ({
+    kind: random.pick(OUTAGE_KINDS),
+    durationMs: random.between(5000, 13_000),
+  }));
   return { outages, gapMs: random.below(1500), hasFailover: random.chance(0.5) };
 }
 
@@ -85,6 +83,7 @@ export async function checkOutages(
   await testbed.runFor(holders.program.random.below(1500));
   for (const { kind, durationMs } of outages) {
     const endOutage = beginOutage(testbed, cluster, kind);
+    if (kind.endsWith("Stalled")) await awaitNextEntry(testbed, cluster);
     await testbed.runFor(durationMs);
     endOutage();
     await testbed.runFor(gapMs);
@@ -101,6 +100,16 @@ export async function checkOutages(
   );
   cluster.onChange = onChange;
   holders.stop();
+}
+
+/**
+ * A stalled disk stops nothing until the next write, which a renewal soon causes. The outage begins
+ * only then, and one of up to 5 s may rightly get no grace period.
+ */
+async function awaitNextEntry(testbed: Testbed, { leader }: Deployment): Promise<void> {
+  const lastLogIndex = (): number | undefined => leader?.view()?.lastLogIndex;
+  const before = lastLogIndex();
+  await testbed.runUntil(() => lastLogIndex() !== before, Math.min(...TTLS_MS) / 2);
 }
 
 /** Checks leases while a leader with a long election timeout tries in vain to hand over. */

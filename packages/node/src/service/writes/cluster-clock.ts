@@ -51,6 +51,8 @@ export class ClusterClock {
    * an entry.
    */
   #leaderLostAtMs: number | null = -Infinity;
+  /** Since when the log has had uncommitted entries without any commit. Infinity if it has none. */
+  #stuckSinceMs = Infinity;
   #lastTermAsLeader: Term = 0;
   /**
    * Whether this leader has applied an entry of its own term, so that the store has all leases
@@ -91,6 +93,7 @@ export class ClusterClock {
       before.lastLogIndex === after.lastLogIndex && before.lastLogTerm === after.lastLogTerm;
     const becameLeader = before.role !== "leader" && after.role === "leader";
     const hasCommitted = after.commitIndex > before.commitIndex;
+    this.#trackCommits(after, hasCommitted, nowMs);
     // Record when the log last changed. A new leader's no-op does not count, because it has no
     // timestamp. A leader's other entries do count, because the leader continues the clock from
     // their timestamps if it is re-elected.
@@ -134,13 +137,21 @@ export class ClusterClock {
 
   /**
    * Records when the leader was lost. A follower uses the time of the leader's last message,
-   * because its election timer fires much later.
+   * because its election timer fires much later. A leader whose commits are stuck goes on sending
+   * for a while, so then the outage counts from its last commit.
    */
   #trackLeader(before: RaftView, after: RaftView, nowMs: number): void {
     if (before.leaderId === after.leaderId) return;
     if (before.role === "leader") this.#leaderLostAtMs ??= this.#lastAvailableLocalMs;
-    else if (before.leaderId !== null) this.#leaderLostAtMs ??= this.#lastLeaderContactMs;
+    else if (before.leaderId !== null) {
+      this.#leaderLostAtMs ??= Math.min(this.#lastLeaderContactMs, this.#stuckSinceMs);
+    }
     if (after.leaderId !== null) this.#lastLeaderContactMs = nowMs;
+  }
+
+  #trackCommits(after: RaftView, hasCommitted: boolean, nowMs: number): void {
+    if (after.commitIndex === after.lastLogIndex) this.#stuckSinceMs = Infinity;
+    else if (hasCommitted || this.#stuckSinceMs === Infinity) this.#stuckSinceMs = nowMs;
   }
 
   /**
