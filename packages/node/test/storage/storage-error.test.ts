@@ -19,6 +19,19 @@ test("fromSystemError: an EACCES error includes a suggested fix even if the fold
   assert.match(fromSystemError("data/n1", "reading", denied).remedy, /give this user read/u);
 });
 
+test("fromSystemError: names the owner of the file that was denied, and never advises running as root", (t) => {
+  const statSync = (path: unknown) => ({ uid: path === "volume/raft.db" ? 61_001 : 0 });
+  mockBuiltin(t, fs, "statSync", statSync as typeof fs.statSync);
+  t.mock.method(process as { geteuid(): number }, "geteuid", () => 61_002);
+  const remedyFor = (path: string): string =>
+    fromSystemError("volume", "opening it", Object.assign(systemError("EACCES"), { path })).remedy;
+  assert.match(remedyFor("volume/raft.db"), /belongs to user 61001.*Start the node as user 61001/u);
+  assert.match(
+    remedyFor("volume"),
+    /as user 61002\. Change the directory's owner: chown -R 61002/u,
+  );
+});
+
 test("fromSystemError: when the SQLite binary fails to load, the error mentions glibc 2.34 and does not blame the disk", () => {
   for (const [code, reason, advice] of [
     ["ERR_DLOPEN_FAILED", "libc.so.6: version `GLIBC_2.33' not found", /newer system/u],

@@ -89,6 +89,12 @@ export function errorCode(error: unknown): string | null {
   return typeof error.code === "string" ? (resolveUnknownErrorCode(error) ?? error.code) : null;
 }
 
+/** The file that a system error is about. It can have another owner than its directory. */
+function failedPath(error: unknown): string | null {
+  if (!(error instanceof Error) || !("path" in error)) return null;
+  return typeof error.path === "string" ? error.path : null;
+}
+
 /** Whether `error` means that another connection has locked the database. */
 export function isLocked(error: unknown): boolean {
   return /^SQLITE_(?:BUSY|LOCKED)/u.test(errorCode(error) ?? "");
@@ -185,7 +191,7 @@ export function fromSystemError(path: string, activity: string, error: unknown):
       code: "io",
       subject: path,
       verb: `failed while ${activity} (${describeCause(error)})`,
-      remedy: systemErrorRemedy(path, code),
+      remedy: systemErrorRemedy(failedPath(error) ?? path, code),
     },
     options,
   );

@@ -15,6 +15,8 @@ const REMEDIES: Readonly<Record<string, string>> = {
   ENOTCONN: "The network mount is disconnected: remount it, then start the node again",
 };
 
+const ROOT_USER = 0;
+
 const ACCESS_DENIED_CODES: ReadonlySet<string> = new Set(["EACCES", "EPERM", "SQLITE_PERM"]);
 
 /**
@@ -58,8 +60,10 @@ export function systemErrorRemedy(path: string, code: string): string {
   if (user === null || owner === null || owner === user) {
     return "The data is not lost: give this user read and write permission on the directory and its files";
   }
+  // Volumes belong to root until someone hands them over, which is no reason to run as root.
+  const advice = owner === ROOT_USER ? "Change" : `Start the node as user ${owner}, or change`;
   return (
     `The data is not lost: it belongs to user ${owner}, but this process runs as user ` +
-    `${user}. Start the node as user ${owner}, or change the directory's owner: chown -R ${user}`
+    `${user}. ${advice} the directory's owner: chown -R ${user}`
   );
 }
