@@ -26,7 +26,6 @@ import {
   SignalHandler,
 } from "./server/process-end.ts";
 import { saveLastTrace } from "./server/last-trace.ts";
-import { OwnHostNameError } from "./server/host-name-listener.ts";
 import { NoNameYetError, withNodeNameAndAddresses } from "./server/own-name.ts";
 import { type QuorateServer, startServer } from "./server/server.ts";
 import { isOutOfSpace, StorageError } from "./storage/index.ts";
@@ -152,6 +151,7 @@ async function serve(
 ): Promise<void> {
   daemonState.server = null;
   const membershipWait = new AbortController();
+  const signal = AbortSignal.any([membershipWait.signal, signals.stopRequested]);
   try {
     if (daemonState.application !== undefined) await resetApplication(daemonState.application);
     else if (config.app !== undefined) {
@@ -164,7 +164,7 @@ async function serve(
       onFailure: (error) => abortOnDiskFailure(log, error),
       onReplaced: (error) => void exitAsSuperseded(log, error, serverPromise),
       onSealed: () => void serve(config, log, signals, daemonState),
-      signal: membershipWait.signal,
+      signal,
       onWaiting: (address) => {
         log.info({ pid: process.pid, address }, "listening, without data");
         signals.setServer({ stop: () => stopWaiting(membershipWait, serverPromise) });
@@ -190,7 +190,7 @@ async function serve(
       exitWith(EXIT.configuration);
       return;
     }
-    if (error === membershipWait.signal.reason) return;
+    if (error === signal.reason) return exitWith(EXIT.stopped);
     if (!(error instanceof StorageError || error instanceof ListenError)) throw error;
     const exitCode = exitCodeOf(error);
     log.fatal({ code: error.code, exitCode }, error.message);
@@ -221,6 +221,6 @@ function openLog(config: NodeConfig): LogFile | StandardOutput | null {
 }
 
 function exitCodeOf(error: StorageError | ListenError): number {
-  if (error instanceof OwnHostNameError || error.code === "full") return EXIT.temporary;
+  if (error.code === "addressUnavailable" || error.code === "full") return EXIT.temporary;
   return error.code === "damaged" || error.code === "io" ? EXIT.io : EXIT.conflict;
 }

@@ -72,7 +72,7 @@ Exit codes:
   9    the port or data directory is unavailable, or belongs to another node or cluster
   70   internal error (a bug), or your state machine failed
   74   the data directory is damaged or inaccessible, or the log file cannot be opened
-  75   the disk is full, or the node's host name does not resolve to this machine yet
+  75   the disk is full, or the node's address or host name is not this machine's yet
   134  (SIGABRT) a disk write failed
 `);
 }

@@ -108,6 +108,7 @@ export async function awaitMembership(
       return listener;
     },
     log,
+    signal,
   });
   await portListener.open();
   resources.defer(() => portListener.stop());

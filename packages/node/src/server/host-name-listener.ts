@@ -14,24 +14,14 @@ import type { NodeConfig } from "../config/settings.ts";
 import type { Log } from "../reports/log.ts";
 import { assert } from "../raft/index.ts";
 
-/** How long a starting node waits for its own host name to resolve to this machine. */
-const OWN_NAME_TIMEOUT_MS = 30_000;
+/** How long a starting node waits for its address, or for its host name to resolve to this machine. */
+const OWN_ADDRESS_TIMEOUT_MS = 30_000;
 const RETRY_MS = 1000;
 
 /** How often a running node resolves its own name again. */
 const REFRESH_INTERVAL_MS = 5000;
 const BOUND_ADDRESSES_MAX = 16;
 const REMEMBERED_WARNINGS_MAX = 16;
-
-/**
- * The node's host name does not resolve to this machine. Unlike a wrong IP address, this may be
- * temporary.
- */
-export class OwnHostNameError extends ListenError {
-  constructor(why: string, address: Address) {
-    super(Object.assign(new Error(why), { code: "EADDRNOTAVAIL" }), address);
-  }
-}
 
 export interface HostNameListenerOptions {
   readonly address: Address;
@@ -42,6 +32,8 @@ export interface HostNameListenerOptions {
   readonly listen: (ip: string, port: number) => Promise<Listener>;
   readonly stack: NetworkStack;
   readonly log: Log;
+  /** Ends the wait for the address. `open` then rejects with the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /**
@@ -52,7 +44,7 @@ export interface HostNameListenerOptions {
 export function createPortListener(
   setting: string,
   { nodeId, listenAddress, advertiseAddress, initialCluster }: NodeConfig,
-  options: Pick<HostNameListenerOptions, "listen" | "log">,
+  options: Pick<HostNameListenerOptions, "listen" | "log" | "signal">,
   members: () => readonly MemberAddress[] = () => [],
 ): HostNameListener {
   const text = setting.includes(":") ? setting : listenAddress.replace(/\d+$/u, setting);
@@ -67,9 +59,9 @@ export function createPortListener(
 }
 
 /**
- * Listens at an address that may be a host name. It handles two problems with names:
- * - At boot or in a new container, the name may not resolve yet, or may resolve to an old address.
- * So `open` retries.
+ * Listens at an address that may be a host name. It handles two problems:
+ * - At boot or in a new container, the machine may not have its IP address yet, and a name may not
+ * resolve yet, or may resolve to an old address. So `open` retries.
  * - Many systems map their own name to loopback. The node then also listens on an address that the
  * other members can reach.
  */
@@ -84,28 +76,38 @@ export class HostNameListener {
     this.#options = options;
   }
 
-  /** @throws ListenError; an {@link OwnHostNameError} if the name never resolved to this machine. */
+  /** @throws ListenError, with the code `addressUnavailable` if the address did not come in time. */
   async open(): Promise<void> {
-    const { address, listen, stack } = this.#options;
-    if (isIP(address.host) !== 0) {
-      await listen(address.host, address.port);
-      return;
-    }
-    const deadlineMs = stack.nowMs() + OWN_NAME_TIMEOUT_MS;
-    for (
-      let failure = await this.#tryResolveAndListen();
-      failure !== null;
-      failure = await this.#tryResolveAndListen()
-    ) {
-      if (stack.nowMs() >= deadlineMs) throw new OwnHostNameError(failure, address);
+    const { address, stack, signal } = this.#options;
+    const tryListen = (): Promise<string | null> =>
+      isIP(address.host) === 0 ? this.#tryResolveAndListen() : this.#tryListenOnIp();
+    const deadlineMs = stack.nowMs() + OWN_ADDRESS_TIMEOUT_MS;
+    for (let failure = await tryListen(); failure !== null; failure = await tryListen()) {
+      if (stack.nowMs() >= deadlineMs) {
+        const why = `${failure}. Correct the address, or start the node again once the network is up`;
+        throw new ListenError(Object.assign(new Error(why), { code: "EADDRNOTAVAIL" }), address);
+      }
       this.#warnOnce(`cannot listen at ${formatAddress(address)} yet: ${failure}; retrying`);
       await new Promise<void>((resolve) => stack.after(RETRY_MS, resolve));
+      signal?.throwIfAborted();
     }
   }
 
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();
+  }
+
+  /** Returns the reason for a failure, or null. */
+  async #tryListenOnIp(): Promise<string | null> {
+    const { address, listen } = this.#options;
+    try {
+      await listen(address.host, address.port);
+      return null;
+    } catch (error) {
+      if (!isAddressUnavailable(error)) throw error;
+      return `${address.host} is not an address of this machine`;
+    }
   }
 
   /**

@@ -35,6 +35,7 @@ interface Dependencies {
   readonly tls: TlsMaterial | null;
   readonly budget: MemoryBudget;
   readonly meter: Meter | undefined;
+  readonly signal: AbortSignal | undefined;
 }
 
 /**
@@ -43,7 +44,7 @@ interface Dependencies {
  */
 export async function openEtcd(
   config: NodeConfig,
-  dependencies: Dependencies,
+  { signal, ...dependencies }: Dependencies,
 ): Promise<EtcdPortHandle | null> {
   const { etcdListen, clusterId } = config;
   if (etcdListen === undefined) return null;
@@ -66,6 +67,7 @@ export async function openEtcd(
   const port = createPortListener(etcdListen, config, {
     listen: (ip, portNumber) => etcd.listener.listen(ip, portNumber),
     log: dependencies.log,
+    signal,
   });
   const close = (): Promise<void> => {
     port.stop();

@@ -22,18 +22,21 @@ export interface OpenMonitor {
   close(): Promise<void>;
 }
 
+interface Dependencies {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly tls: TlsMaterial | null;
+  readonly budget: MemoryBudget;
+  readonly signal: AbortSignal | undefined;
+}
+
 /**
  * Starts the HTTP server for metrics and health probes. Returns null if `http-listen` is not set.
  * @throws ListenError if the address is in use.
  */
 export async function openMonitor(
   config: NodeConfig,
-  {
-    clock,
-    log,
-    tls,
-    budget,
-  }: { clock: Clock; log: Log; tls: TlsMaterial | null; budget: MemoryBudget },
+  { clock, log, tls, budget, signal }: Dependencies,
 ): Promise<OpenMonitor | null> {
   const { httpListen, nodeId: name } = config;
   if (httpListen === undefined) return null;
@@ -49,6 +52,7 @@ export async function openMonitor(
   const port = createPortListener(httpListen, config, {
     listen: (ip, number) => monitor.httpServer.listen(ip, number),
     log,
+    signal,
   });
   const close = (): Promise<void> => {
     port.stop();

@@ -22,8 +22,8 @@ const THIS_MACHINE: Machine = {
 };
 
 /**
- * The node cannot determine its own name yet: a host in `initial-cluster` does not resolve, and
- * might be this machine. Starting again may succeed once the host resolves.
+ * The node cannot determine its own name yet: no host in `initial-cluster` is this machine. Starting
+ * again may succeed once the machine has its address, or a host name resolves.
  */
 export class NoNameYetError extends ConfigError {}
 
@@ -111,8 +111,7 @@ async function findNameByIp(members: readonly Member[], machine: Machine): Promi
     `is missing, and initial-cluster lists neither this machine's host name (${machine.hostname()}) nor one of its addresses` +
     (unresolved.length === 0 ? "" : `; the hosts of ${namesOf(unresolved)} do not resolve`);
   const remedy = `--name with one of ${namesOf(members)}; for a new member, --name NAME --advertise HOST:PORT`;
-  const problems = [{ key: "name", problem, remedy }];
-  throw unresolved.length === 0 ? new ConfigError(problems) : new NoNameYetError(problems);
+  throw new NoNameYetError([{ key: "name", problem, remedy }]);
 }
 
 function hostOf({ address }: Member): string {

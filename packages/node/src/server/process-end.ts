@@ -20,7 +20,7 @@ export const EXIT = {
   bug: 70,
   /** The data directory cannot be read or written. */
   io: 74,
-  /** The disk is full, or the node's host name does not resolve yet. A restart may help. */
+  /** The disk is full, or the node's address is not this machine's yet. A restart may help. */
   temporary: 75,
 } as const;
 
@@ -106,6 +106,8 @@ export class SignalHandler {
    */
   #pendingSignal: NodeJS.Signals | null = null;
 
+  readonly #startup = new AbortController();
+
   /**
    * Installs the handlers. `reopenLog` reopens a log file that was moved, and returns whether it
    * did.
@@ -115,6 +117,11 @@ export class SignalHandler {
     this.#reopenLog = reopenLog;
     for (const signal of STOP_SIGNALS) process.on(signal, () => this.#stop(signal));
     for (const signal of RELOAD_SIGNALS) process.on(signal, () => this.#onReloadSignal(signal));
+  }
+
+  /** Aborts when a stop is deferred, so that startup does not go on waiting for an address. */
+  get stopRequested(): AbortSignal {
+    return this.#startup.signal;
   }
 
   /** The server has started: from now on, signals stop it gracefully. */
@@ -160,7 +167,8 @@ export class SignalHandler {
     const mustWait = process.pid === INIT_PID && this.#pendingSignal === null;
     this.#pendingSignal = signal;
     this.#log.info({ signal }, `${mustWait ? "stopping after startup" : "exiting"}: ${signal}`);
-    if (!mustWait) killSelf(signal);
+    if (mustWait) this.#startup.abort();
+    else killSelf(signal);
   }
 
   #onReloadSignal(signal: (typeof RELOAD_SIGNALS)[number]): void {

@@ -61,6 +61,7 @@ test("node name detection: fails unless exactly one member in initial-cluster ma
     detectName(machineOf("box", "10.0.0.1", "10.0.0.2")),
     /n1, n2 are all on this/u,
   );
+  await assert.rejects(detectName(machineOf("box")), NoNameYetError, "its address may still come");
   const unresolved = { "initial-cluster": "n1=later.example:7001" };
   await assert.rejects(detectName(machineOf("box"), unresolved), NoNameYetError);
 });

@@ -4,8 +4,8 @@ import type { TestContext } from "node:test";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Listener } from "@quorate/wire/net";
-import { dial, HostResolver, listen } from "@quorate/wire/net";
-import { HostNameListener, OwnHostNameError } from "../../src/server/host-name-listener.ts";
+import { dial, HostResolver, listen, ListenError } from "@quorate/wire/net";
+import { HostNameListener } from "../../src/server/host-name-listener.ts";
 import { SimulatedNetwork } from "../harness/simulated-network.ts";
 import { clientHello } from "./raw-client.ts";
 
@@ -26,9 +26,12 @@ class ListenFixture extends SimulatedNetwork {
   peerAddresses: string[] = [];
   readonly lines: string[] = [];
   listener: Listener | null = null;
+  /** The system's error for every attempt to listen, or null to listen on the real port. */
+  bindError: string | null = null;
+  readonly stop = new AbortController();
   readonly port: HostNameListener;
 
-  constructor(t: TestContext) {
+  constructor(t: TestContext, ownHost = "own.test") {
     super();
     const stack = this.stackOf("node");
     const lookUp = (): Promise<readonly string[]> =>
@@ -37,10 +40,15 @@ class ListenFixture extends SimulatedNetwork {
         : Promise.resolve(this.record);
     const note = (_fields: unknown, text?: unknown): void => void this.lines.push(String(text));
     this.port = new HostNameListener({
-      address: { host: "own.test", port: 0 },
+      address: { host: ownHost, port: 0 },
+      signal: this.stop.signal,
       advertiseAddress: "own.test:7001",
       peerAddresses: () => this.peerAddresses,
       listen: async (host, port) => {
+        const code = this.bindError;
+        if (code !== null) {
+          throw new ListenError(Object.assign(new Error(code), { code }), { host, port });
+        }
         const limits = { connectionsMax: 4, helloTimeoutMs: 60_000 };
         const accept = (): ReturnType<typeof clientHello> => clientHello({ from: "n1" });
         this.listener = await listen({ host, port, ...limits, accept, onConnection: () => QUIET });
@@ -88,12 +96,56 @@ test("listen by hostname: startup waits while the name does not resolve, or reso
   await scene.requireReachable("127.0.0.1");
 });
 
-test("listen by hostname: a name that does not resolve for 30 s causes one warning and an OwnHostNameError", async (t) => {
+test("listen by hostname: a name that does not resolve for 30 s causes one warning and an error", async (t) => {
   const scene = new ListenFixture(t);
-  const failed = assert.rejects(scene.port.open(), OwnHostNameError);
+  const failed = assert.rejects(scene.port.open(), { code: "addressUnavailable" });
   await scene.run(32_000);
   await failed;
   assert.equal(scene.lines.length, 1);
+});
+
+test("listen by IP address: startup waits until the machine has the address", async (t) => {
+  const scene = new ListenFixture(t, "127.0.0.1");
+  scene.bindError = "EADDRNOTAVAIL";
+  const opened = scene.port.open();
+  await scene.logged(/yet: 127.0.0.1 is not an address of this machine; retrying/u);
+  await scene.run(20_000);
+  scene.bindError = null;
+  await scene.until(() => scene.listener !== null);
+  await opened;
+  await scene.requireReachable("127.0.0.1");
+});
+
+test("listen by IP address: one that never comes is named at once, and is an error after 30 s", async (t) => {
+  const scene = new ListenFixture(t, "2001:db8::5");
+  scene.bindError = "EADDRNOTAVAIL";
+  const failed = assert.rejects(scene.port.open(), {
+    code: "addressUnavailable",
+    message: /2001:db8::5 is not an address of this machine. Correct the address/u,
+  });
+  await scene.run(100);
+  assert.equal(scene.lines.length, 1);
+  await scene.run(32_000);
+  await failed;
+  assert.equal(scene.lines.length, 1);
+});
+
+test("listen by IP address: a port that is in use is an error at once", async (t) => {
+  const scene = new ListenFixture(t, "127.0.0.1");
+  scene.bindError = "EADDRINUSE";
+  await assert.rejects(scene.port.open(), { code: "addressInUse" });
+});
+
+test("listen: a stop ends the wait for an address or a name", async (t) => {
+  for (const host of ["127.0.0.1", "own.test"]) {
+    const scene = new ListenFixture(t, host);
+    scene.bindError = "EADDRNOTAVAIL";
+    const failed = assert.rejects(scene.port.open(), { name: "AbortError" });
+    await scene.logged(/retrying/u);
+    scene.stop.abort();
+    await scene.run(1100);
+    await failed;
+  }
 });
 
 test(
