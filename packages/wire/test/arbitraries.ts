@@ -210,6 +210,7 @@ const NODE_STATUS: Shape<NodeStatus> = {
   newestFormat: orNull(integer),
   isUpgradeHeld: fc.boolean(),
   storageLoss: fc.constantFrom(null, "raft.db was overwritten"),
+  voteFloor: fc.option(fc.constant({ index: 9, term: 2 }), { nil: null }),
   snapshotFailure: fc.option(fc.constant("its snapshot failed its check"), { nil: null }),
   exclusion: fc.option(fc.constant("n2 is a copy; stop it"), { nil: null }),
   differsFrom: orNull(identifier),

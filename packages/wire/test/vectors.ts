@@ -52,6 +52,7 @@ const LATER_STATUS = {
   stateHash: "",
   storageShortage: null,
   snapshotFailure: null,
+  voteFloor: null,
   storageLoss: null,
   format: null,
   newestFormat: null,

@@ -39,4 +39,12 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = [
     replace: "options",
     test: EMBEDDED,
   },
+  {
+    rule: "store",
+    name: "recovery-counts-impossible-votes",
+    file: "packages/wire/src/recovery/recovery-plan.ts",
+    find: "!blockedIds.includes(id)",
+    replace: "true",
+    test: "packages/wire/test/recovery/plan.test.ts",
+  },
 ];

@@ -218,3 +218,29 @@ recoveryTest(
     await assert.rejects(cancelRecovery(target), { code: "refused", message: /seal is damaged/u });
   },
 );
+
+recoveryTest(
+  "a recovery can be cancelled beside a node that has begun to restore, once the others are a quorum",
+  async ({ apply, target, host, sleep }) => {
+    await assert.rejects(
+      apply(during("founding", () => assert.fail("interrupted"))),
+      /interrupted/u,
+    );
+    host(2).start();
+    await sleep(500);
+    const { plan } = await planRecovery(target);
+    await replyTo(target, host(2).address, { ...SEAL, plan });
+    await sleep(500);
+    await assert.rejects(cancelRecovery(target), { code: "reserved" });
+    host(3).start();
+    await sleep(500);
+    await assert.rejects(planRecovery(target), { code: "sealedQuorum" });
+    const stranded: string[] = [];
+    assert.deepEqual(await cancelRecovery(target, (id) => stranded.push(id)), ["n2"]);
+    assert.deepEqual(stranded, ["n1"]);
+    await sleep(2000);
+    assert.ok(host(2).isLeader || host(3).isLeader);
+    assert.deepEqual(await cancelRecovery(target), []);
+  },
+  3,
+);

@@ -1,5 +1,5 @@
 import type { SeededRandom } from "@quorate/wire/random";
-import { cancelRecovery } from "@quorate/wire/recovery";
+import { cancelRecovery, type RecoveryError } from "@quorate/wire/recovery";
 import { majorityOf } from "@quorate/node/internal/raft/index";
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { SimNode } from "../machine/sim-node.ts";
@@ -67,7 +67,7 @@ export async function simulateRecovery(
     await testbed.runFor(random.pick([500, 3000]));
     faults.stop();
     hostGroup.isWriting = false;
-    const leader = await finishRecovery(hostGroup);
+    const leader = await finishRecovery(hostGroup, faults.counts.nodesReturnedByCancel > 0);
     const keys = [...checks.expectedKeys(originOf(leader))];
     await hostGroup.requireKeys(hostGroup.createProgram([leader]), keys);
     const hasOriginalClusterSurvived = !checks.isRecovered(originOf(leader));
@@ -202,10 +202,19 @@ class RecoveryFaults {
  * `unfinished` (a survivor is about to join the recovered cluster), a leader must emerge unaided.
  * After `sealedQuorum`, it must emerge once this function has cancelled the unfinished recovery.
  */
-async function finishRecovery(hostGroup: RecoveryHostGroup): Promise<SimNode> {
+async function finishRecovery(
+  hostGroup: RecoveryHostGroup,
+  wasCancelled: boolean,
+): Promise<SimNode> {
   await hostGroup.testbed.runFor(3000);
-  const outcome =
+  const recover = async () =>
     hostGroup.leaders().length > 0 ? "ok" : await hostGroup.waitForOutcome(hostGroup.recover());
+  let outcome = await recover();
+  const stranded = outcome !== "ok" && wasCancelled ? strandedByCancel(hostGroup, outcome) : [];
+  if (stranded.length > 0) {
+    for (const host of stranded) host.crash(true);
+    outcome = await recover();
+  }
   if (outcome !== "ok" && outcome.code === "sealedQuorum") {
     await hostGroup.waitForOutcome(hostGroup.launchCommand(cancelRecovery));
   } else if (outcome !== "ok") {
@@ -215,6 +224,20 @@ async function finishRecovery(hostGroup: RecoveryHostGroup): Promise<SimNode> {
   }
   await hostGroup.until("a node leads", () => hostGroup.leaders().length > 0);
   return hostGroup.leaders().reduce((a) => a).host;
+}
+
+/**
+ * One operator's cancel can unseal some founders while another's apply reserves the rest. Such a
+ * reservation then names directories that are gone. Its node cannot tell them from lost disks on
+ * which that cluster has run, so it is right to refuse every later plan. The refusal says to give
+ * the node up, and the recovery must then succeed without it.
+ */
+function strandedByCancel({ hosts }: RecoveryHostGroup, { why }: RecoveryError): SimNode[] {
+  return hosts.filter((host) =>
+    why.some((line) =>
+      line.startsWith(`${host.address}: ${host.host} was reserved for a cluster with`),
+    ),
+  );
 }
 
 /**

@@ -6,6 +6,7 @@ import type { RecoveryErrorCode } from "./recovery-error.ts";
 import { RecoveryError } from "./recovery-error.ts";
 import type { Assessment } from "./recovery-plan.ts";
 import { assessRecovery, isSealed, checkSameCluster } from "./recovery-plan.ts";
+import type { Survey } from "./survey.ts";
 import { surveyNodes, sendRecoverStep } from "./survey.ts";
 
 /**
@@ -58,24 +59,29 @@ export async function planRecovery(target: RecoveryTarget): Promise<Assessment> 
 /**
  * Cancels an unfinished recovery. A recovery first takes the surviving nodes out of service, which
  * is called sealing them. This function returns each reachable sealed node to its old cluster,
- * waits until all are members again, and returns their ids.
- * @throws RecoveryError `reserved` if a node has already promised to bootstrap the new cluster, or
+ * waits until all are members again, and returns their ids. A node that has promised to bootstrap
+ * the new cluster cannot return, and is passed to `onStranded`.
+ * @throws RecoveryError `reserved` if the old cluster has no quorum without such nodes, or
  * `mismatch` if the nodes do not belong to the same cluster.
  */
-export async function cancelRecovery(target: RecoveryTarget): Promise<NodeId[]> {
+export async function cancelRecovery(
+  target: RecoveryTarget,
+  onStranded?: (id: NodeId) => void,
+): Promise<NodeId[]> {
   const { stack, endpoints, timeoutMs } = target;
   const caller = withRequestTimeout(target);
   const deadlineMs = stack.nowMs() + timeoutMs;
-  const { nodes, failures } = await surveyNodes(caller, endpoints);
+  const survey = await surveyNodes(caller, endpoints);
+  const { nodes, failures } = survey;
   if (nodes.length === 0) {
     const what = "no node that has the cluster's data is reachable";
     throw new RecoveryError("unreachable", what, [...failures.values()]);
   }
-  const sealed = nodes.filter(isSealed);
-  const nodePromisedToBootstrap = sealed.find(({ phase }) => phase === "reserved");
-  if (nodePromisedToBootstrap !== undefined) {
+  const sealed = nodes.filter((node) => isSealed(node) && node.phase !== "reserved");
+  const reservedIds = nodes.filter(({ phase }) => phase === "reserved").map(({ log }) => log.id);
+  if (reservedIds.length > 0 && !hasUnreservedQuorum(survey)) {
     throw new RecoveryError("reserved", "it is too late to cancel the recovery", [
-      `${nodePromisedToBootstrap.log.id} may already have created the new cluster`,
+      `${reservedIds.join(", ")} may already have created the new cluster`,
     ]);
   }
   const mismatch = checkSameCluster(nodes);
@@ -92,7 +98,14 @@ export async function cancelRecovery(target: RecoveryTarget): Promise<NodeId[]> 
     }
   };
   await settleAllOrThrow(sealed.map(({ via }) => unseal(via)));
+  for (const id of reservedIds) onStranded?.(id);
   return sealed.map(({ log }) => log.id);
+}
+
+/** Asks the plan, so that cancelling is possible whenever planning is refused as needless. */
+function hasUnreservedQuorum(survey: Survey): boolean {
+  const outcome = assessRecovery(survey);
+  return outcome instanceof RecoveryError && ["quorum", "sealedQuorum"].includes(outcome.code);
 }
 
 /** Like `Promise.all`, but waits for every promise to settle before it rejects. */

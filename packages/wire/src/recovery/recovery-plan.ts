@@ -3,6 +3,7 @@ import type { NodeId } from "../protocol/ids.ts";
 import type { MemberAddress } from "../protocol/log-entry.ts";
 import type { RecoveryPlan, SurvivorLog } from "../protocol/recovery.ts";
 import { bestLog, divergentEntries } from "./best-log.ts";
+import { blockedVoters } from "./blocked-voters.ts";
 import { RecoveryError } from "./recovery-error.ts";
 import type { ReachedNode, Survey } from "./survey.ts";
 
@@ -145,20 +146,48 @@ function checkQuorumLost(
   chosenLog: SurvivorLog,
 ): RecoveryError | null {
   const leader = nodes.find(({ phase }) => phase === "leader");
-  const unsealedIds = idsOf(nodes.filter((node) => !isSealed(node)));
-  if (leader !== undefined || isQuorum(chosenLog, unsealedIds)) {
-    const why =
+  const unsealed = nodes.filter((node) => !isSealed(node));
+  const unreserved = nodes.filter(({ phase }) => phase !== "reserved");
+  const sealedIds = idsOf(unreserved.filter(isSealed)).join(", ");
+  if (leader !== undefined || canElect(unsealed, chosenLog)) {
+    return new RecoveryError("quorum", "a quorum answers, so there is nothing to recover", [
       leader === undefined
-        ? `${unsealedIds.join(", ")} can elect a leader, once they reach each other and their logs are whole`
-        : `${leader.log.id} leads`;
-    return new RecoveryError("quorum", "a quorum answers, so there is nothing to recover", [why]);
+        ? `${idsOf(unsealed).join(", ")} can elect a leader, once they reach each other`
+        : `${leader.log.id} leads`,
+      ...(sealedIds === ""
+        ? []
+        : [
+            `an unfinished recovery has sealed ${sealedIds}; to undo that: quorate recover --cancel`,
+          ]),
+      ...idsOf(nodes.filter(({ phase }) => phase === "reserved")).map(describeStranded),
+    ]);
   }
-  const unreservedIds = idsOf(nodes.filter(({ phase }) => phase !== "reserved"));
-  if (!isQuorum(chosenLog, unreservedIds)) return null;
-  const sealed = unreservedIds.filter((id) => !unsealedIds.includes(id));
+  if (!canElect(unreserved, chosenLog)) return null;
   return new RecoveryError("sealedQuorum", "a quorum answers again, so nothing needs to be lost", [
-    `${unreservedIds.join(", ")} are a majority, but an unfinished recovery has sealed ${sealed.join(", ")}`,
+    `${idsOf(unreserved).join(", ")} are a majority, but an unfinished recovery has sealed ${sealedIds}`,
   ]);
+}
+
+/** What to do with a node that has promised to bootstrap a new cluster, while the old one goes on. */
+export function describeStranded(id: NodeId): string {
+  return `${id} has begun to restore, and cannot return. Empty its data directory, and replace it: see docs/guides/members.md#replace-a-member`;
+}
+
+function canElect(nodes: readonly ReachedNode[], chosenLog: SurvivorLog): boolean {
+  const voterIds = new Set([...chosenLog.voters, ...chosenLog.votersOutgoing]);
+  const voters = nodes.filter(({ log }) => voterIds.has(log.id));
+  const blockedIds = blockedVoters(
+    voters.map(({ log: { id, lastLogIndex, lastLogTerm, damagedUpTo, damagedTerm } }) => ({
+      nodeId: id,
+      lastLogIndex,
+      lastLogTerm,
+      voteFloor: damagedUpTo === null ? null : { index: damagedUpTo, term: damagedTerm },
+    })),
+  );
+  return isQuorum(
+    chosenLog,
+    idsOf(voters).filter((id) => !blockedIds.includes(id)),
+  );
 }
 
 /**

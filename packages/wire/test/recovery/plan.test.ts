@@ -157,3 +157,36 @@ test("recovery plan: planning is aborted if a node denies access, but not if a n
   });
   assert.equal(describeTransientFailure("n1:1", { ...reply, code: "stopping" }), "n1:1: no");
 });
+
+test("recovery plan: a damaged log counts toward a quorum only if a voter's whole log reaches its former end", () => {
+  const [n1, n2] = [node("n1", [1, 2, 2], 1), node("n2", [1], 1)];
+  const damaged = (id: string, damagedUpTo: number, damagedTerm?: number): ReachedNode =>
+    node(id, [1], 1, { damagedUpTo, ...(damagedTerm === undefined ? {} : { damagedTerm }) });
+  for (const [index, term, code] of [
+    [3, 2, "quorum"],
+    [4, 2, "none"],
+    [9, 1, "quorum"],
+    [2, 3, "none"],
+    [3, undefined, "quorum"],
+    [4, undefined, "none"],
+  ] as const) {
+    assert.equal(refusal(n1, n2, damaged("n3", index, term)), code, `${index}@${term}`);
+  }
+  const n3 = damaged("n3", 3, 2);
+  assert.equal(refusal(damaged("n1", 3, 2), damaged("n2", 3, 2), n3), "none");
+  // Neither a learner nor a node that has begun to restore can be elected.
+  const others = [n2, n3, node("n4", [1], 1)];
+  const voters = ["n2", "n3", "n4", "n5"];
+  assert.equal(refusal({ ...n1, log: { ...n1.log, voters } }, ...others), "none");
+  assert.equal(refusal({ ...n1, phase: "reserved" }, ...others), "none");
+  assert.equal(refusal({ ...n1, phase: "sealed" }, ...others), "sealedQuorum");
+});
+
+test("recovery plan: beside a quorum, the refusal says how each node of an unfinished recovery returns", () => {
+  const [n1, n2] = [node("n1", [1], 1), node("n2", [1], 1)];
+  const nodes = VOTERS.slice(2).map((id) => node(id, [1], 1));
+  nodes.push({ ...n1, phase: "reserved" }, { ...n2, phase: "sealed" });
+  const outcome = assessRecovery({ nodes, failures: new Map() });
+  assert.ok(outcome instanceof RecoveryError);
+  assert.match(outcome.why.join("\n"), /sealed n2.*recover --cancel\nn1 .*replace it/u);
+});

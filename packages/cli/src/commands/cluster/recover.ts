@@ -2,7 +2,13 @@ import { clientHello } from "@quorate/wire";
 import { BackupError, type BackupSource, writeBackupFile } from "@quorate/wire/backup";
 import { systemStack } from "@quorate/wire/net";
 import type { RecoveryProgress, RecoveryTarget } from "@quorate/wire/recovery";
-import { applyRecovery, cancelRecovery, planRecovery, RecoveryError } from "@quorate/wire/recovery";
+import {
+  applyRecovery,
+  cancelRecovery,
+  describeStranded,
+  planRecovery,
+  RecoveryError,
+} from "@quorate/wire/recovery";
 import { Option } from "commander";
 import type { Target } from "../../cluster/target.ts";
 import { resolveTarget } from "../../target/resolve-target.ts";
@@ -162,13 +168,17 @@ async function plan({ printer }: CommandContext, target: RecoveryTarget): Promis
 }
 
 async function cancel({ printer }: CommandContext, target: RecoveryTarget): Promise<void> {
-  const resumedNodeIds = await cancelRecovery(target);
+  const stranded: string[] = [];
+  const resumedNodeIds = await cancelRecovery(target, (id) => stranded.push(id));
   printer.line(
     resumedNodeIds.length === 0
-      ? "No reachable node is sealed, so nothing was changed."
+      ? `No reachable node ${stranded.length === 0 ? "is sealed" : "can be unsealed"}, so nothing was changed.`
       : `${printer.paint("good", "✓")} The recovery is cancelled. Back in the old lineage: ${resumedNodeIds.join(", ")}.`,
   );
-  printer.printJsonDocument("RecoveryCancelled", { unsealed: resumedNodeIds });
+  for (const id of stranded) {
+    printer.line(`${printer.paint("warning", "!")} ${describeStranded(id)}`);
+  }
+  printer.printJsonDocument("RecoveryCancelled", { unsealed: resumedNodeIds, stranded });
 }
 
 async function recover(context: CommandContext, flags: RecoverFlags): Promise<void> {
