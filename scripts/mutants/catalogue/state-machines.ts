@@ -55,4 +55,20 @@ export const STATE_MACHINE_MUTANTS: readonly Mutant[] = [
     replace: "!isCommitted",
     test: "packages/node/test/applications/state-machine-availability.slow.test.ts",
   },
+  {
+    rule: "store",
+    name: "failing-leaders-hand-over-in-a-circle",
+    file: "packages/node/src/maintenance/unfit-leader-hand-over.ts",
+    find: " && peer.stateMachineActivity?.failure === undefined",
+    replace: "",
+    test: "packages/node/test/applications/state-machine-failures.slow.test.ts",
+  },
+  {
+    rule: "store",
+    name: "failing-followers-exit-together",
+    file: "packages/node/src/service/state-machine/overwhelmed-follower-exit.ts",
+    find: "id > identity.nodeId",
+    replace: "id !== identity.nodeId",
+    test: "packages/node/test/service/overwhelmed-follower-exit.test.ts",
+  },
 ];

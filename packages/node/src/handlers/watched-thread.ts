@@ -139,8 +139,12 @@ export class WatchedThread {
     this.#memoryCheck?.cancel();
     this.#memoryCheck = null;
     void thread.worker.terminate();
-    const position = Math.max(0, Atomics.load(thread.progress, POSITION));
-    this.#finishJob({ kind: "interrupted", position, reason });
+    const position = Atomics.load(thread.progress, POSITION);
+    // `isLoaded` may lag, because a thread's error can overtake its messages.
+    const wasLoading = position === DECODING || Atomics.load(thread.progress, STEP) === 0;
+    this.#finishJob(
+      wasLoading ? { kind: "notLoaded", reason } : { kind: "interrupted", position, reason },
+    );
   }
 
   #startThread(): Thread {

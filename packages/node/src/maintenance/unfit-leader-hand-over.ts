@@ -1,3 +1,4 @@
+import type { NodeStatus } from "@quorate/wire";
 import type { Timer } from "../ports/clock.ts";
 import type { Forwarder } from "../service/forwarding/forwarder.ts";
 import type { ServiceDependencies } from "../service/member-parts.ts";
@@ -14,16 +15,17 @@ interface Dependencies extends ServiceDependencies {
 }
 
 /**
- * A leader is unfit if its disk is full or its state machine is loading a snapshot. Such a node may
- * have the whole log and win elections, but cannot serve clients. While this node is an unfit
- * leader, this class tries to transfer leadership to a voter that can write.
+ * A leader is unfit if its disk is full, or its state machine is loading a snapshot or cannot run.
+ * Such a node may have the whole log and win elections, but cannot serve clients. While this node
+ * is an unfit leader, this class tries to transfer leadership to a voter that would do better.
  *
  * The Raft core makes a leader step down when a log write hangs, but that is not enough. The leader
  * may discover the full disk while it writes a checkpoint or a snapshot. From then on it refuses
  * client writes, so there is no log write that could hang.
  *
  * If every voter's disk is full, this node remains leader: it still serves reads, and the voters
- * might be unable to persist their votes.
+ * might be unable to persist their votes. Likewise if no voter can run the state machine: the
+ * store is still served.
  */
 export class UnfitLeaderHandOver {
   readonly #node: Dependencies;
@@ -56,9 +58,22 @@ export class UnfitLeaderHandOver {
   }
 
   #shouldHandOver(): boolean {
-    const { driver, disk, store } = this.#node;
+    const { driver, store } = this.#node;
     if (this.#isStopped || driver.live.role !== "leader") return false;
-    return disk.state() === "full" || store.isLoading;
+    return !this.#servesStore() || (store.machine?.activity.failure ?? null) !== null;
+  }
+
+  #servesStore(): boolean {
+    const { disk, store } = this.#node;
+    return disk.state() !== "full" && !store.isLoading;
+  }
+
+  /** Leadership must not come straight back, so the peer has to be fitter than this node. */
+  #wouldDoBetter(peer: NodeStatus): boolean {
+    if (peer.storageState !== "ok") return false;
+    if (!this.#servesStore()) return true;
+    const isLoading = peer.lastApplied < peer.snapshotIndex;
+    return !isLoading && peer.stateMachineActivity?.failure === undefined;
   }
 
   /**
@@ -82,9 +97,9 @@ export class UnfitLeaderHandOver {
       { type: "Status", requestId: 0 },
       this.#statusRequestContext,
       (reply) => {
-        const canWrite =
-          "type" in reply && reply.type === "StatusReply" && reply.status.storageState === "ok";
-        if (canWrite && this.#shouldHandOver()) driver.transferLeadership(target, () => undefined);
+        const isFitter =
+          "type" in reply && reply.type === "StatusReply" && this.#wouldDoBetter(reply.status);
+        if (isFitter && this.#shouldHandOver()) driver.transferLeadership(target, () => undefined);
       },
     );
   }

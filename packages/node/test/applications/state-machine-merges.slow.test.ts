@@ -113,8 +113,10 @@ test("allowWhenFull: objects that only seem removed refill the reserve for a whi
   for (let n = 0; n < 2; n++) await grow();
 });
 
-test("while merges fail, commands run until their backlog is full, and go on once a merge succeeds", async (scene) => {
+test("while merges fail and nobody can take over, commands run until their backlog is full, and go on once a merge succeeds", async (scene) => {
   const { cluster, merges, isQuick } = await start(scene, 3_900_000);
+  const { driver } = cluster.leader?.servingNode?.assembly ?? assert.fail();
+  driver.transferLeadership = () => undefined;
   merges.durationMs = 10;
   await cluster.apply("rewrite", 1_950_000);
   await scene.runFor(5000);

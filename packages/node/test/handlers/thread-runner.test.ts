@@ -84,6 +84,17 @@ test("handlers' thread: an exit or a full heap fails one call, and a late except
   assert.deepEqual([await run("late"), await run("n", undefined, null)], [true, 1]);
 });
 
+test("handlers' thread: no call is blamed for a module that does not load", async (t) => {
+  const { path, run } = await start(t);
+  for (const text of ["export default {", "process.exit(1)", "export default 1"]) {
+    assert.match(String(await run("exit")), /code 3/u);
+    writeFileSync(path, text);
+    assert.equal(await run("n"), "notLoaded");
+    writeFileSync(path, MODULE);
+  }
+  assert.equal(await run("n"), 1);
+});
+
 test("handlers' thread: a call's memory is also limited outside the heap", async (t) => {
   const { path, clock, run } = await start(t);
   const allocate = async (mib: number) => {

@@ -58,7 +58,8 @@ class SimHandlerRunner implements HandlerRunner {
         if (duration <= limitMs) return true;
       }
       const reason = duration === "exits" ? "its thread exited" : "it ran out of time";
-      interruption = { kind: "interrupted", position, reason };
+      interruption =
+        name === LOAD ? { kind: "notLoaded", reason } : { kind: "interrupted", position, reason };
       this.#hosts[kind] = null;
       world.coverage.add("callsInterrupted");
       return false;

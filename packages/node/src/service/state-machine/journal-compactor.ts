@@ -1,6 +1,6 @@
 import { bytesAgainstQuota, MACHINE_QUOTA_FACTOR } from "../../kv/state/store-limits.ts";
 import type { Timer } from "../../ports/clock.ts";
-import type { ServiceDependencies } from "../member-parts.ts";
+import { type Dependencies, OverwhelmedFollowerExit } from "./overwhelmed-follower-exit.ts";
 
 /** Fewer effects are not worth starting a thread, unless the quota is near. */
 const EFFECTS_MIN_BYTES = 4 * 1024 * 1024;
@@ -16,6 +16,8 @@ const FAR_OVERGROWN_MARGINS = 3;
 /** Near the limit a merge is always due, so one is followed by this multiple of its duration. */
 const REST_FACTOR = 4;
 const REST_MIN_MS = 250;
+/** This many failed merges in a row are no passing shortage. */
+const LASTING_FAILURES = 3;
 
 /**
  * Merges a journal's effects into its image once they are as large, so that memory stays in
@@ -24,24 +26,26 @@ const REST_MIN_MS = 250;
  * while, since a small effect can remove everything.
  */
 export class JournalCompactor {
-  readonly #node: ServiceDependencies;
+  readonly #node: Dependencies;
+  readonly #exit: OverwhelmedFollowerExit;
   #upToDateAtMs: number;
   /** The smallest image since the state was last found full. */
   #smallestFullBytes = Infinity;
   #restEndsAtMs = 0;
   #isBusy = false;
-  #hasFailed = false;
+  #failuresInARow = 0;
   #isStopped = false;
   #pause: Timer | null = null;
 
-  constructor(node: ServiceDependencies) {
+  constructor(node: Dependencies) {
     this.#node = node;
+    this.#exit = new OverwhelmedFollowerExit(node, () => this.#isOverwhelmed());
     this.#upToDateAtMs = node.clock.nowMs();
   }
 
   /** Whether the state must not grow. */
   get isFull(): boolean {
-    return this.#hasFailed || this.#roomBytes <= 0;
+    return this.#failuresInARow > 0 || this.#roomBytes <= 0;
   }
 
   get reserveBytes(): number {
@@ -66,7 +70,7 @@ export class JournalCompactor {
   }
 
   check(): void {
-    const { store, clock, log } = this.#node;
+    const { store, clock } = this.#node;
     const journal = store.machine?.journal ?? null;
     if (journal === null || this.#isBusy || this.#isStopped) return;
     const nowMs = clock.nowMs();
@@ -84,13 +88,8 @@ export class JournalCompactor {
       if (this.#isStopped) return;
       const restMs = Math.max(REST_MIN_MS, REST_FACTOR * (clock.nowMs() - nowMs));
       this.#restEndsAtMs = clock.nowMs() + restMs;
-      const hadFailed = this.#hasFailed;
-      this.#hasFailed = image instanceof Error;
-      if (image instanceof Error) {
-        const text =
-          "the state machine's state cannot be compacted, and must not grow until a retry succeeds: if memory is short, raise the node's memory limit";
-        if (!hadFailed) log.warn({ err: image, code: "application" }, text);
-      } else {
+      this.#noteMerge(image instanceof Error ? image : null);
+      if (!(image instanceof Error)) {
         journal.replaceImage(image, end);
         this.#upToDateAtMs = nowMs;
         // The commands that ran before the state was found full were not checked for growth.
@@ -99,7 +98,7 @@ export class JournalCompactor {
           ? Math.min(this.#smallestFullBytes, sizeBytes)
           : Infinity;
       }
-      this.#pause = clock.after(this.#hasFailed ? restMs : 0, () => {
+      this.#pause = clock.after(this.#failuresInARow > 0 ? restMs : 0, () => {
         this.#isBusy = false;
         this.check();
       });
@@ -109,6 +108,25 @@ export class JournalCompactor {
   stop(): void {
     this.#isStopped = true;
     this.#pause?.cancel();
+    this.#exit.stop();
+  }
+
+  /** Whether merges keep failing, and far more effects wait for one than a failing leader would log. */
+  #isOverwhelmed(): boolean {
+    const journal = this.#node.store.machine?.journal ?? null;
+    if (journal === null || this.#failuresInARow < LASTING_FAILURES) return false;
+    return journal.effectsBytes > 2 * this.#backlogMaxBytes(journal.imageBytes);
+  }
+
+  #noteMerge(error: Error | null): void {
+    const { store, log } = this.#node;
+    this.#failuresInARow = error === null ? 0 : this.#failuresInARow + 1;
+    if (error !== null) this.#exit.check();
+    const failure = error === null ? null : `it cannot merge changes: ${error.message}`;
+    if (store.machine?.activity.noteThread("merge", failure) !== true) return;
+    const text =
+      "the state machine's state cannot be compacted, and must not grow until a retry succeeds: if memory is short, raise the node's memory limit";
+    log.warn({ err: error, code: "application" }, text);
   }
 
   #backlogMaxBytes(imageBytes: number): number {

@@ -68,8 +68,8 @@ export class QueryEvaluator {
 
   #settle(queries: readonly Query[], result: BatchResult, point: ReadPoint): void {
     if (result.kind === "stateLost") return;
-    if (result.kind === "interrupted") {
-      const { call } = queries[result.position] as Query;
+    if (result.kind !== "ran") {
+      const { call } = queries[result.kind === "interrupted" ? result.position : 0] as Query;
       // Equal queries fail with it, because its client has been resending it.
       for (const query of [...this.#queue].filter((one) => Buffer.compare(one.call, call) === 0)) {
         this.#queue.delete(query);

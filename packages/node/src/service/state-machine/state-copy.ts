@@ -115,9 +115,9 @@ export class StateCopy {
   }
 
   #settle({ calls, commands }: Pick<Batch, "calls" | "commands">, result: BatchResult): void {
-    const { log, clock } = this.#node;
     const kind = this.#kind;
     if (result.kind === "ran") {
+      this.#noteLoad(null);
       for (const failure of result.failures) this.#report(failure);
       if (kind === "query") return;
       for (const outcome of result.results) {
@@ -127,14 +127,19 @@ export class StateCopy {
     }
     this.#journal?.forget(kind);
     if (result.kind === "stateLost") return;
-    const call = calls[result.position];
-    if (call !== undefined) {
+    if (result.kind === "interrupted" && calls.length > 0) {
       const timerId = commands?.timers?.[result.position]?.id ?? null;
-      const name = readCallName(call);
+      const name = readCallName(calls[result.position] as Uint8Array);
       return this.#report({ name, cause: "handlerFailed", stack: result.reason, timerId });
     }
-    this.#failedAtMs = clock.nowMs();
-    const text = `the state machine's state could not be loaded for the next ${kind}: ${result.reason}`;
+    this.#failedAtMs = this.#node.clock.nowMs();
+    this.#noteLoad(result.reason);
+  }
+
+  #noteLoad(failure: string | null): void {
+    const { log, store } = this.#node;
+    if (store.machine?.activity.noteThread(this.#kind, failure) !== true) return;
+    const text = `the state machine's state could not be loaded for the next ${this.#kind}: ${failure}`;
     log.warn({ code: "application" }, text);
   }
 
