@@ -35,6 +35,8 @@ export function loadArchiverEnv(
   }
   const authorities = environmentValue(variables, CA_VARIABLE, String);
   if (authorities !== null && authorities !== environment[CA_VARIABLE]) trust(authorities);
+  // A session token is valid only with the keys that it came with.
+  if ("AWS_ACCESS_KEY_ID" in variables) variables["AWS_SESSION_TOKEN"] ??= "";
   const wanted = Object.entries(variables).filter(([name]) => wantedNames.test(name));
   Object.assign(environment, Object.fromEntries(wanted));
   return target;

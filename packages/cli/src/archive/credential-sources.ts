@@ -3,8 +3,15 @@
  * but only the first source that is configured is asked. The SDK's chain would pass over a broken
  * one, and sign with the machine's role instead.
  */
+import { AsyncLocalStorage } from "node:async_hooks";
+import type { ChildProcess } from "node:child_process";
+import { subscribe } from "node:diagnostics_channel";
+import { readFileSync } from "node:fs";
+
+import { expandTilde } from "../input/input-file.ts";
 import { type Environment, environmentValue } from "../shell/environment.ts";
 import { CommandError } from "../shell/errors.ts";
+import { withFileErrorsOrNull } from "../shell/file-failure.ts";
 import { defaultProvider, fromHttp, fromIni } from "./aws-sdk.ts";
 import {
   failureText,
@@ -39,6 +46,7 @@ export async function findCredentials(
   environment: Environment,
   { idleTimeoutMs, deadlineMs }: Timing = DEFAULT_TIMING,
 ): Promise<S3Credentials> {
+  requireReadableProfiles(environment);
   const requestHandler = tokenServiceHandler(environment, idleTimeoutMs);
   // A web identity in a profile reads only the parent's settings, and single sign-on only the
   // client's. A region among the latter would override the profile's `sso_region`.
@@ -48,7 +56,7 @@ export async function findCredentials(
     ignoreCache: true,
   };
   const open = async ({ name, fetch }: Source): Promise<S3Credentials> => {
-    const fetchInTime = (): Promise<S3Keys> => withDeadline(fetch(), deadlineMs);
+    const fetchInTime = (): Promise<S3Keys> => withDeadline(fetch, deadlineMs);
     const keys = await fetchInTime().catch((cause: Error) => {
       throw sourceError(name, cause, environment);
     });
@@ -66,6 +74,14 @@ export async function findCredentials(
     if (namedProfile !== null) throw absentProfileError(namedProfile);
   }
   return open(roleSource(environment, () => defaultProvider(options)()));
+}
+
+/** The SDK takes an unreadable file for an empty one, which would lead on to the machine's role. */
+function requireReadableProfiles(environment: Environment): void {
+  for (const variable of ["AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE"]) {
+    const path = environmentValue(environment, variable, expandTilde);
+    if (path !== null) withFileErrorsOrNull(path, "read", () => readFileSync(path));
+  }
 }
 
 /** `fetchByChain` is the SDK's chain, which by now has passed over the variables and the profile. */
@@ -128,12 +144,23 @@ function sourceError(source: string, cause: Error, environment: Environment): Co
   });
 }
 
-function withDeadline(keys: Promise<S3Keys>, deadlineMs: number): Promise<S3Keys> {
+/** The processes of one attempt. The SDK gives no handle to the `credential_process` that it starts. */
+const attemptProcesses = new AsyncLocalStorage<ChildProcess[]>();
+subscribe("child_process", (message) => {
+  attemptProcesses.getStore()?.push((message as { process: ChildProcess }).process);
+});
+
+function withDeadline(fetch: Source["fetch"], deadlineMs: number): Promise<S3Keys> {
   const { promise, resolve, reject } = Promise.withResolvers<S3Keys>();
-  const timer = setTimeout(
-    () => reject(new Error(`it did not reply within ${deadlineMs / 1000} s`)),
-    deadlineMs,
-  );
-  keys.then(resolve, reject);
+  const children: ChildProcess[] = [];
+  const timer = setTimeout(() => {
+    reject(new Error(`it did not reply within ${deadlineMs / 1000} s`));
+    // The process or its pipes would keep a failed command from exiting, and so from a restart.
+    for (const child of children) {
+      child.kill("SIGKILL");
+      for (const pipe of child.stdio) pipe?.destroy();
+    }
+  }, deadlineMs);
+  attemptProcesses.run(children, fetch).then(resolve, reject);
   return promise.finally(() => clearTimeout(timer));
 }

@@ -78,8 +78,15 @@ function halfwayToExpiryMs(keys: S3Keys): number {
   return (Date.now() + expiryMs(keys)) / 2;
 }
 
-/** Why a source gave no keys. A token service's error code is in the name of the error. */
+/**
+ * Why a source gave no keys. A token service's error code is in the name of the error. Node.js quotes
+ * a command line and broken JSON in its messages, and both may contain secrets.
+ */
 export function failureText({ name, message }: Error): string {
+  if (message.includes("is not valid JSON")) return "its reply is not valid JSON";
   const text = /^(?:\w*Provider)?Error$/u.test(name) ? message : `${name}: ${message}`;
-  return text.replaceAll(/\p{Cc}+/gu, " ").trim();
+  return text
+    .replace(/^Command failed: .*/u, "its credential_process failed.")
+    .replaceAll(/\p{Cc}+/gu, " ")
+    .trim();
 }

@@ -20,8 +20,10 @@ const QUOTED_TEXT_PATTERNS: Readonly<Record<string, RegExp>> = {
   "`": /^[^`]*(?=`)/u,
 };
 const ESCAPES: Readonly<Record<string, string>> = { n: "\n", r: "\r", '"': '"', "\\": "\\" };
-/** What was probably meant for a shell to expand. It passes a password such as `pa$sword`. */
-const SHELL_EXPANSION = /`|\$[{(]|(?<!\w)\$[A-Za-z_]|\$[A-Z_]{2}/u;
+const SHELL_EXPANSION = /`|\$[{(A-Za-z_]/u;
+/** A secret may be `pa$sword`. If a variable was meant, the secret is rejected, and somebody notices. */
+const SECRET_NAME = /SECRET|PASSWORD|_PROXY$/iu;
+const SHELL_EXPANSION_IN_SECRET = /`|\$[{(]|(?<!\w)\$[A-Za-z_]|\$[A-Z_]{2}/u;
 const LISTED_LINES_MAX = 5;
 
 /**
@@ -101,7 +103,8 @@ class EnvReader {
     const pattern = QUOTED_TEXT_PATTERNS[quote];
     let value =
       pattern === undefined ? parseUnquoted(rest) : this.#readQuoted(rest.trimStart(), pattern);
-    if (this.#onVariable === "refuse" && quote !== "'" && SHELL_EXPANSION.test(quote + value)) {
+    const expansion = SECRET_NAME.test(name) ? SHELL_EXPANSION_IN_SECRET : SHELL_EXPANSION;
+    if (this.#onVariable === "refuse" && quote !== "'" && expansion.test(quote + value)) {
       throw new InvalidLineError(
         "has a $ or ` that is not expanded: write the value itself, in single quotes",
       );

@@ -17,18 +17,31 @@ function fileWith(t: TestContext, contents: string | Buffer): string {
 }
 
 test("archiver.env: comments, quotes, line ends and encodings do not change its meaning", (t) => {
-  const text = `# ours\nARCHIVE_TARGET=s3://b/kv # production\n\nexport A="a b"\nB='$B #'\nC=pa$sword\n`;
+  const text = `# ours\nARCHIVE_TARGET=s3://b/kv # production\n\nexport A="a b"\nB='$B #'\nSECRET=pa$sword\n`;
   const windows = `\uFEFF${text.replaceAll("\n", "\r\n")}`;
   const utf16 = (): Buffer => Buffer.from(windows, "utf16le");
   for (const contents of [text, windows, utf16(), utf16().swap16()]) {
     const environment = { A: "overridden", D: "kept" };
     assert.equal(loadArchiverEnv(fileWith(t, contents), environment), "s3://b/kv");
-    assert.partialDeepStrictEqual(environment, { A: "a b", B: "$B #", C: "pa$sword", D: "kept" });
+    assert.partialDeepStrictEqual(environment, {
+      A: "a b",
+      B: "$B #",
+      SECRET: "pa$sword",
+      D: "kept",
+    });
   }
 });
 
 test("archiver.env: what has no single meaning is refused, without printing a value", (t) => {
-  const lines = ["A=hidden#1", "A=hidden/$HOST", 'A="$(cat hidden)"', "A=`hidden`", "hidden"];
+  const lines = [
+    "A=hidden#1",
+    "A=hidden/$HOST",
+    "A=hidden_$site",
+    "SECRET=$hidden",
+    'A="$(cat hidden)"',
+    "A=`hidden`",
+    "hidden",
+  ];
   for (const line of lines) {
     const environment = {};
     const path = fileWith(t, `ARCHIVE_TARGET=/a\n${line}\n`);
@@ -59,4 +72,15 @@ test("archiver.env: a restore takes only the bucket's variables, and a directory
   const folder = join(temporaryFolder(t), "prod.env");
   mkdirSync(folder);
   assert.equal(await findArchive(folder, {}), folder);
+});
+
+test("archiver.env: its keys are not mixed with the environment's session token", (t) => {
+  const tokenWith = (lines: string): string => {
+    const environment = { AWS_SESSION_TOKEN: "mine" };
+    loadArchiverEnv(fileWith(t, `ARCHIVE_TARGET=s3://b/kv\n${lines}`), environment);
+    return environment.AWS_SESSION_TOKEN;
+  };
+  assert.equal(tokenWith("AWS_ACCESS_KEY_ID=id"), "");
+  assert.equal(tokenWith("AWS_ACCESS_KEY_ID=id\nAWS_SESSION_TOKEN=its"), "its");
+  assert.equal(tokenWith(""), "mine");
 });

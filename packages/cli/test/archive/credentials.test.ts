@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
-import { writeFile } from "node:fs/promises";
+import { open } from "node:fs/promises";
 import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
@@ -144,6 +144,7 @@ const BROKEN_SOURCES: [string, (t: TestContext) => Variables, RegExp][] = [
     (t) => ({ AWS_CONFIG_FILE: fileWith(t, "[default]\ncredential_process=false\n") }),
     /"default" gave no/u,
   ],
+  ["an unreadable file", (t) => ({ AWS_CONFIG_FILE: temporaryFolder(t) }), /cannot be read/u],
   ["half a web identity", () => ({ AWS_ROLE_ARN: ROLE }), /go together/u],
   [
     "a missing token",
@@ -159,12 +160,25 @@ for (const [name, variablesOf, pattern] of BROKEN_SOURCES) {
   });
 }
 
-test("credentials: a process that hangs is given up at the deadline", async (t) => {
+test("credentials: a process that hangs is ended at the deadline", async (t) => {
   const pipe = join(temporaryFolder(t), "pipe");
   execFileSync("mkfifo", [pipe]);
-  await setVariables(t, profile(t, `credential_process=cat ${pipe}`));
-  await assert.rejects(keyId({ idleTimeoutMs: 60_000, deadlineMs: 1 }), saying(/did not reply/u));
-  await writeFile(pipe, "");
+  await setVariables(t, profile(t, `credential_process=exec cat 3>${pipe}`));
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const failure = assert.rejects(keyId(), saying(/did not reply/u));
+  // The pipe opens when the process has started, and closes when it has ended.
+  await using file = await open(pipe);
+  t.mock.timers.tick(60_000);
+  await failure;
+  await file.readFile();
+});
+
+test("credentials: a failure quotes neither a command line nor a broken reply", async (t) => {
+  const uri = await serve(t, () => [200, '{"SecretAccessKey":hidden}']);
+  await setVariables(t, { AWS_CONTAINER_CREDENTIALS_FULL_URI: uri });
+  await assert.rejects(keyId(), saying(/S3; its reply is not valid JSON$/u));
+  Object.assign(process.env, profile(t, "credential_process=echo locked >&2 && false hidden"));
+  await assert.rejects(keyId(), saying(/S3; its credential_process failed\. locked$/u));
 });
 
 test("credentials: keys that the bucket calls expired are replaced once", async (t) => {

@@ -10,7 +10,9 @@ import {
   rmSync,
   writeFileSync,
 } from "node:fs";
+import fs from "node:fs/promises";
 import { createServer } from "node:http";
+import { syncBuiltinESMExports } from "node:module";
 import type { AddressInfo } from "node:net";
 import { dirname, join } from "node:path";
 import { test, type TestContext } from "node:test";
@@ -184,4 +186,24 @@ test("restore from a bucket that archiver.env names: a refused read is not damag
 
   const commented = await quorate.fail(2, "archive", "s3://bucket/kv # production");
   assert.match(commented.stderr, /has a comment/u);
+});
+
+test("restore from an archive: a file without read permission is not damage", async (t) => {
+  const quorate = await LocalQuorate.prepare(t);
+  const root = join(quorate.stateHome, "archive");
+  const last = writeArchive(root).at(-1);
+  // A mode would not keep root out.
+  const { readFile } = fs;
+  const refusal = Object.assign(new Error("EACCES"), { code: "EACCES", syscall: "open" });
+  const { mock } = t.mock.method(fs, "readFile", (...args: Parameters<typeof readFile>) =>
+    args[0] === last ? Promise.reject(refusal) : readFile(...args),
+  );
+  syncBuiltinESMExports();
+  t.after(() => {
+    mock.restore();
+    syncBuiltinESMExports();
+  });
+  const { stdout, stderr } = await quorate.fail(exitCodeOf("denied"), "snapshot", "status", root);
+  assert.match(stderr, /\.seg cannot be read[^]*EACCES/u);
+  assert.doesNotMatch(stdout + stderr, /damaged|--to/u);
 });
