@@ -14,6 +14,19 @@ async function abandonKey(scene: Scene, cluster: Deployment, ttlMs: number) {
   return key;
 }
 
+for (const kind of ["disksStalled", "followersStalled"] as const) {
+  for (const durationMs of [5050, 5300, 5600, 5900]) {
+    test(`outage (${kind}): ${durationMs} ms get a grace period although short outages have used up theirs`, async (scene) => {
+      const cluster = await scene.cluster();
+      for (const node of cluster.servers) node.crash();
+      await scene.start(cluster);
+      const start = (name: string) => scene.program(name, { endpoints: cluster.endpoints });
+      const plan = { outages: [{ kind, durationMs }], gapMs: 0, hasFailover: false };
+      await checkOutages(scene, cluster, start, plan);
+    });
+  }
+}
+
 for (const kind of OUTAGE_KINDS) {
   for (const hosts of [["n1"], ["n1", "n2", "n3"]]) {
     test(`outage (${kind}): leases that clients keep renewing stay alive through two outages of a ${hosts.length}-node cluster`, async (scene) => {
