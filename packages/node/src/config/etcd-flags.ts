@@ -8,6 +8,8 @@ export const SETTING_BY_ETCD_FLAG: ReadonlyMap<string, string> = new Map([
   ["listen-metrics-urls", "http-listen"],
   ["initial-cluster-token", "cluster-id"],
   ["initial-cluster-state", "bootstrap or join, for the first start only"],
+  ["heartbeat-interval", "heartbeat-ms"],
+  ["election-timeout", "election-timeout-ms"],
   ["quota-backend-bytes", "store-max-bytes"],
   ["auto-compaction-mode", "history-ms or history-revisions"],
   ["auto-compaction-retention", "history-ms or history-revisions"],

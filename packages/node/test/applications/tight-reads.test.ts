@@ -64,12 +64,18 @@ for (const [limit, read] of Object.entries(TIGHT_READS)) {
 }
 
 test("tight reads: they do not cut off a large reply on a thin link", async (scene) => {
-  const { balancer, program, repeat } = await behindBalancer(scene);
+  const { balancer, program } = await behindBalancer(scene);
   await scene.until(program.client.put("large", Buffer.alloc(900_000)));
   scene.streams.links.limit(program.name, { down: { bytesPerMs: 180, delayUs: 1000 } });
-  const large = program.client.get("large", { timeoutMs: 20_000 });
-  await repeat((client) => client.get("key", { timeoutMs: 50 }));
-  assert.equal((await scene.until(large)).found?.value.length, 900_000);
+  const getLarge = () => program.client.get("large", { consistency: "stale", timeoutMs: 30_000 });
+  const first = getLarge();
+  await scene.runFor(200);
+  // The refusal arrives between the two large replies.
+  const tight = { consistency: "stale", maxStalenessMs: 1, timeoutMs: 6000 } as const;
+  const refused = resultOrError(program.client.get("key", tight));
+  await scene.runFor(200);
+  const [, , second] = await scene.until(Promise.all([first, refused, getLarge()]), 30_000);
+  assert.equal(second.found?.value.length, 900_000);
   assert.equal(balancer.connections, 1);
 });
 
