@@ -27,7 +27,7 @@ export class EtcdApiSystem implements System {
   }
 
   supports({ operation }: Workload): boolean {
-    return operation !== "failover";
+    return operation !== "failover" && operation !== "keyCommand";
   }
 
   async start(): Promise<RunningSystem> {

@@ -30,7 +30,11 @@ export class EtcdSystem implements System {
     return operation !== "failover";
   }
 
-  async start(hosts: readonly MemberHost[] = []): Promise<RunningSystem & HostedCluster> {
+  start(): Promise<RunningSystem> {
+    return this.startOn([]);
+  }
+
+  async startOn(hosts: readonly MemberHost[]): Promise<RunningSystem & HostedCluster> {
     buildGoLoad();
     const folder = mkdtempSync(join(tmpdir(), "quorate-bench-etcd-"));
     await requireFreePorts(this.#basePort, 6);

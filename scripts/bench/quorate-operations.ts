@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import type * as Library from "@quorate/client/lib";
+import type keyWriter from "./key-writer.ts";
 import type { Workload } from "./workloads.ts";
 import { keyOf, LISTED_KEYS, PREFIX, STORED_KEYS, WATCHERS } from "./workloads.ts";
 import { MixedRequests } from "./mixed-requests.ts";
@@ -21,15 +22,17 @@ export class Operations {
   readonly #library: typeof Library;
   readonly #operation: Workload["operation"];
   readonly #value: Buffer;
+  readonly #storedKeys: number;
   readonly #watches: Library.Watch[] = [];
   /** Bytes of values that the watchers have yet to see. */
   #unseenBytes = 0;
 
   constructor(library: typeof Library, workload: Workload) {
-    const { operation, valueBytes } = workload;
+    const { operation, valueBytes, storedKeys = STORED_KEYS } = workload;
     this.mixed = new MixedRequests(library, workload);
     this.#library = library;
     this.#operation = operation;
+    this.#storedKeys = storedKeys;
     this.#value = Buffer.alloc(valueBytes, "v");
   }
 
@@ -57,6 +60,8 @@ export class Operations {
       case "put":
       case "retriedPut":
         return client.put(keyOf(number), this.#value);
+      case "overwrite":
+        return client.put(keyOf(number % this.#storedKeys), this.#value);
       case "firstPut":
         return this.#putAndClose(newClient(), keyOf(number));
       case "get":
@@ -65,6 +70,10 @@ export class Operations {
         return client.get(READ_KEY, { consistency: "stale", endpoint });
       case "command":
         return client.apply(this.#value);
+      case "keyCommand":
+        return client
+          .application<typeof keyWriter>()
+          .apply("write", { key: keyOf(number), bytes: this.#value.length });
       case "query":
         return client.query(READ_KEY);
       case "watch":

@@ -5,6 +5,7 @@ import type { LoadFigures, RunningSystem, System } from "./system.ts";
 import { PREFIX, type Workload } from "./workloads.ts";
 
 const LOAD = join(import.meta.dirname, "quorate-load.ts");
+const KEY_WRITER = join(import.meta.dirname, "key-writer.ts");
 
 /** Three Quorate nodes from a built checkout, benchmarked with that checkout's client library. */
 export class QuorateSystem implements System {
@@ -29,8 +30,9 @@ export class QuorateSystem implements System {
     return operation !== "create";
   }
 
-  async start(): Promise<RunningSystem> {
-    const nodes = new LocalNodes(this.#clone, this.#basePort, this.#isSecure);
+  async start({ operation }: Workload): Promise<RunningSystem> {
+    const flags = operation === "keyCommand" ? ["--app", KEY_WRITER] : [];
+    const nodes = new LocalNodes(this.#clone, this.#basePort, this.#isSecure, flags);
     const credentials = this.#isSecure ? [nodes.addUser("bench", PREFIX)] : [];
     const pids = await fetchPids(nodes);
     return {

@@ -55,7 +55,7 @@ test("bench: lower values count as better for idle CPU use and for failover time
       .split("\n")
       .slice(2),
     [
-      "| put, 1 client | 12,300/s | 2 ms | 1,000/s | 2 ms | 12.35 (12.35 to 12.35) |",
+      "| put, 1 client | 12,300/s | 2; 3 ms | 1,000/s | 2; 3 ms | 12.35 (12.35 to 12.35) |",
       "| CPU of an idle cluster, share of a core | 3 % |  | 6 % |  | 2.00 (2.00 to 2.00) |",
       "| writes stop after the leader is killed | 40 ms |  | 30 ms |  | 0.75 (0.75 to 0.75) |",
       "",
@@ -70,9 +70,9 @@ test("bench: one table compares both of Quorate's APIs with etcd", () => {
     rounds.map((rate, at) => measured(system, at + 1, rate)),
   );
   assert.deepEqual(formatTables(all, Object.keys(rates)).split("\n").slice(0, -2), [
-    "| workload | Quorate | p99 | etcd | p99 | ratio | ratio through the etcd API |",
+    "| workload | Quorate | p99; slowest | etcd | p99; slowest | ratio | ratio through the etcd API |",
     "| --- | --: | --: | --: | --: | --: | --: |",
-    "| put, 1 client | 300/s | 2 ms | 100/s | 2 ms | 3.00 (2.00 to 4.00) | 0.60 (0.50 to 0.70) |",
+    "| put, 1 client | 300/s | 2; 3 ms | 100/s | 2; 3 ms | 3.00 (2.00 to 4.00) | 0.60 (0.50 to 0.70) |",
   ]);
 });
 

@@ -153,6 +153,7 @@ function formatSystemResults(measured: readonly Measurement[]): string {
     `${formatInteger(middle)}/s (${formatInteger(min)} to ${formatInteger(max)})`,
     `p50 ${figure("p50Ms").toFixed(1)} ms`,
     `p99 ${figure("p99Ms").toFixed(1)} ms`,
+    `slowest ${formatInteger(figure("maxMs"))} ms`,
     `leader ${formatInteger(cost("leaderUs"))} µs`,
     `(first thread ${formatInteger(cost("leaderLoopUs"))})`,
     `follower ${formatInteger(cost("followerUs"))} µs`,

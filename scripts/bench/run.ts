@@ -37,7 +37,7 @@ export async function runBench(plan: BenchPlan): Promise<Measurement[]> {
       // comparison with it.
       for (const system of eligible[0] === plan.systems[0] ? eligible : []) {
         plan.onProgress(`round ${round} of ${plan.rounds}: ${workload.name}, ${system.name}`);
-        const running = await system.start();
+        const running = await system.start(workload);
         try {
           warmMemory(workload);
           const result = await measure(running, workload);
@@ -60,7 +60,7 @@ const COPIES = 9;
  * each measurement.
  */
 function warmMemory({ operation, warmUp, total, valueBytes }: Workload): void {
-  if (operation !== "put") return;
+  if (operation !== "put" && operation !== "overwrite") return;
   const bytes = Math.min(COPIES * (warmUp + total) * valueBytes, freemem() / 2);
   execFileSync(process.execPath, ["--eval", `Buffer.alloc(${bytes}, 1)`]);
 }

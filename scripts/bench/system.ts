@@ -47,5 +47,5 @@ export interface System {
   unavailableReason(): string | null;
   /** Whether it can run this workload. If absent, it supports all of them. */
   supports?(workload: Workload): boolean;
-  start(): Promise<RunningSystem>;
+  start(workload: Workload): Promise<RunningSystem>;
 }

@@ -34,10 +34,10 @@ function formatTable(
     if (own.length === 0 || other.length === 0) return [];
     const ratios = compared.map((system) => formatRatio(computeRatio(resultsFor(system), other)));
     return [
-      [title, formatScore(own), formatP99(own), formatScore(other), formatP99(other), ...ratios],
+      [title, formatScore(own), formatTail(own), formatScore(other), formatTail(other), ...ratios],
     ];
   });
-  const headings = ["Quorate", "p99", theirs, "p99", "ratio"];
+  const headings = ["Quorate", "p99; slowest", theirs, "p99; slowest", "ratio"];
   if (hasApiColumn) headings.push("ratio through the etcd API");
   return formatMarkdown(["workload", ...headings], rows);
 }
@@ -53,10 +53,14 @@ export function formatMarkdown(
 }
 
 /** Empty for a workload whose score is not a throughput. */
-function formatP99(measured: readonly Measurement[]): string {
+function formatTail(measured: readonly Measurement[]): string {
   if (measured.some((one) => computeScore(one).unit !== "/s")) return "";
-  const p99Ms = median(measured.map(({ figures }) => figures.p99Ms));
-  return `${p99Ms.toLocaleString("en-US", { maximumSignificantDigits: 2 })} ms`;
+  const tailMs = (["p99Ms", "maxMs"] as const).map((name) =>
+    median(measured.map(({ figures }) => figures[name])).toLocaleString("en-US", {
+      maximumSignificantDigits: 2,
+    }),
+  );
+  return `${tailMs.join("; ")} ms`;
 }
 
 function formatScore(measured: readonly Measurement[]): string {

@@ -5,15 +5,18 @@ export interface Workload {
   readonly title: string;
   /**
    * For `idle`, each "request" is a one-second pause. For `failover`, each kills the leader. A
-   * `firstPut` comes from a new client, and a `retriedPut` survives the loss of the leader.
+   * `firstPut` comes from a new client, and a `retriedPut` survives the loss of the leader. A
+   * `keyCommand` is a state machine's command that writes a key.
    */
   readonly operation:
     | "put"
+    | "overwrite"
     | "firstPut"
     | "retriedPut"
     | "get"
     | "getStale"
     | "command"
+    | "keyCommand"
     | "query"
     | "watch"
     | "lock"
@@ -41,7 +44,7 @@ export interface Workload {
    * the loop is closed: a client sends its next request when it gets a reply.
    */
   readonly rate?: number;
-  /** For `mixed`: the keys that are written before the warm-up. */
+  /** For `mixed`, the keys that are written before the warm-up. An `overwrite` goes round them. */
   readonly storedKeys?: number;
 }
 
@@ -86,6 +89,20 @@ function putWorkload(
     warmUpMaxMs: warmUpLimitMs(clients),
     total,
     valueBytes,
+  };
+}
+
+/** The warm-up of a workload on a filled store writes this much, and the measurement as much again. */
+const FILLED_BYTES = 200_000_000;
+
+/** Long enough for each member to take a snapshot of the filled store. */
+function filledWorkload(name: string, title: string, clients: number, valueBytes: number): Workload {
+  const total = Math.round(FILLED_BYTES / valueBytes);
+  return {
+    ...putWorkload(name, [Math.sqrt(clients), clients, total], valueBytes),
+    title: `${title}, ${formatClients(clients)}`,
+    warmUp: total,
+    warmUpMaxMs: 120_000,
   };
 }
 
@@ -178,6 +195,13 @@ export const WORKLOADS: readonly Workload[] = [
   putWorkload("put-4k", [4, 16, 8000], 4096),
   putWorkload("put-64k", [4, 16, 1500], 65_536),
   putWorkload("put-1m", [4, 16, 160], 1_000_000),
+  filledWorkload("put-2k", "put of 2 kB", 256, 2000),
+  filledWorkload("put-8k", "put of 8 kB", 256, 8000),
+  {
+    ...filledWorkload("overwrite-64k", "overwrite of 64 KiB", 16, 65_536),
+    operation: "overwrite",
+    storedKeys: 1500,
+  },
   ...getWorkloads("1", [1, 1, 20_000]),
   ...getWorkloads("256", [16, 256, 160_000]),
   ...getWorkloads("1000", [64, 1000, 160_000]),
@@ -186,6 +210,10 @@ export const WORKLOADS: readonly Workload[] = [
   createWorkload("txn", "compare-and-put transactions, 256 clients", "txn", [16, 256, 20_000]),
   // etcd has no increment, so its clients loop on compare-and-put.
   createWorkload("counter", "one counter, 16 clients", "counter", [4, 16, 4000]),
+  // etcd has no commands, so its clients send a compare-and-put.
+  createWorkload("command-key", "commands that write a key, 256 clients", "keyCommand", [
+    16, 256, 20_000,
+  ]),
   // Only through etcd's API. A small ConfigMap takes about this many bytes.
   {
     ...createWorkload("create", "Kubernetes' creates, 256 clients", "create", [3, 256, 20_000]),

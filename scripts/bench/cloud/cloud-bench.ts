@@ -83,7 +83,7 @@ async function measureRounds(
 ): Promise<CloudMeasurement[]> {
   const systems = [
     ["Quorate", () => deployQuorate(cloud.hosts)],
-    ["etcd", () => new EtcdSystem(basePort).start(cloud.hosts)],
+    ["etcd", () => new EtcdSystem(basePort).startOn(cloud.hosts)],
   ] as const;
   const measured: CloudMeasurement[] = [];
   for (let round = 1; round <= rounds; round += 1) {

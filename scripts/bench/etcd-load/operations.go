@@ -72,6 +72,8 @@ func request(by user, number int64) (err error) {
 	switch *operation {
 	case "put":
 		_, err = by.client.Put(ctx, keyOf(number), value)
+	case "overwrite":
+		_, err = by.client.Put(ctx, keyOf(number%*storedKeys), value)
 	case "firstPut":
 		client := connect(by.client.Endpoints()[0])
 		_, err = client.Put(ctx, keyOf(number), value)
@@ -90,7 +92,7 @@ func request(by user, number int64) (err error) {
 		if err = by.mutex.Lock(ctx); err == nil {
 			err = by.mutex.Unlock(ctx)
 		}
-	case "txn":
+	case "txn", "keyCommand":
 		err = putIfAbsent(by.client, keyOf(number))
 	case "counter":
 		err = increment(by.client, "counter")
