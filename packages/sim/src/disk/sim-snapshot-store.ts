@@ -11,6 +11,9 @@ import { assert } from "@quorate/node/internal/raft/index";
 import { forge } from "./forged-snapshot.ts";
 import { ContentHash } from "@quorate/node/internal/storage/snapshot/snapshot-file";
 
+/** A node's own snapshot is read back in pieces of this size, each of which takes time. */
+const READ_BACK_BYTES = 1024 * 1024;
+
 /** A file of a simulated disk. */
 interface SimFile {
   name: SnapshotName;
@@ -237,15 +240,20 @@ export class SimSnapshotStore implements SnapshotStore {
         callGuard.begin(done);
       },
       finish: (done, check) => {
-        callGuard.begin(() => {
-          const bytes = bytesOf(file);
-          file.name = { ...file.name, snapshotId: contentId(bytes) };
-          const wasLost = this.isLost;
-          file.isWhole = passesCheck(bytes, check);
-          isRepair = wasLost && file === this.#currentFile();
-          if (isRepair) files.remove(this.#lostFile as SimFile);
-          done();
-        });
+        const bytes = bytesOf(file);
+        const readBack = (offset: number): void =>
+          callGuard.begin(() => {
+            const end = offset + READ_BACK_BYTES;
+            check?.write(bytes.subarray(offset, end));
+            if (end < bytes.length) return readBack(end);
+            file.name = { ...file.name, snapshotId: contentId(bytes) };
+            const wasLost = this.isLost;
+            file.isWhole = check?.finish(true) ?? true;
+            isRepair = wasLost && file === this.#currentFile();
+            if (isRepair) files.remove(this.#lostFile as SimFile);
+            done();
+          });
+        readBack(0);
       },
       abort: () => {
         callGuard.end();
