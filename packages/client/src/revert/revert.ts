@@ -50,6 +50,9 @@ const BATCH_KEYS_MAX = 100;
  */
 const BATCH_MAX_BYTES: number = 256 * 1024;
 
+/** The batches that are written at the same time, so that the members store them with one sync. */
+const ROUND_BATCHES_MAX = 8;
+
 const NO_VALUE: Uint8Array = new Uint8Array(0);
 
 export async function revert(
@@ -91,10 +94,13 @@ export async function revert(
     if ((await scope.race(() => confirm(preview))) === true) {
       writer.counts.skip = preview.skipped;
       // Deletes come first, because they make room in a full store.
-      for await (const batch of batchSteps(plan.steps("delete", "change", "create"))) {
+      for await (const round of roundsOf(batchSteps(plan.steps("delete", "change", "create")))) {
         scope.signal.throwIfAborted();
-        await writer.write(batch);
-        onProgress(progress());
+        // Wait for every batch, so that none is still being written when an error is thrown.
+        const outcomes = await Promise.allSettled(
+          round.map((batch) => writer.write(batch).then(() => onProgress(progress()))),
+        );
+        for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
       }
     }
     const { revision, failed, failures } = writer;
@@ -189,21 +195,23 @@ class BatchWriter {
   }
 
   /**
-   * Sends a batch. Each key gets its own nested transaction, which checks that the key is unchanged
-   * since the plan was made. So a key that was changed does not fail the others.
+   * Sends a batch, on condition that its keys are unchanged since the plan was made. If one has
+   * changed, each key gets its own nested transaction, so that it does not fail the others. That
+   * form is not the first, because it costs the members much more.
    */
   async #send(batch: readonly PlannedStep[]): Promise<void> {
-    const success = batch.map(({ action, key, value, lease, modRevision }) =>
-      txn({
-        compare: [compare(key, "mod", "=", modRevision)],
-        success: [action === "delete" ? deleteRange(key) : put(key, value, { lease })],
-      }),
-    );
+    const whole = await this.#writes.txn(ifUnchanged(batch), this.#limits);
+    if (whole.succeeded) {
+      this.revision = Math.max(this.revision, whole.revision);
+      for (const { action } of batch) this.counts[action] += 1;
+      return;
+    }
+    const success = batch.map((step) => txn(ifUnchanged([step])));
     const { revision, responses } = await this.#writes.txn<typeof success, []>(
       { success },
       this.#limits,
     );
-    this.revision = revision;
+    this.revision = Math.max(this.revision, revision);
     for (const [stepIndex, { action, key }] of batch.entries()) {
       if (responses[stepIndex]?.succeeded === true) this.counts[action] += 1;
       else this.#recordFailedKey(key, "conflict");
@@ -217,6 +225,15 @@ class BatchWriter {
       this.failures.push({ action: "skip", key, reason, lease: null });
     }
   }
+}
+
+function ifUnchanged(steps: readonly PlannedStep[]) {
+  return {
+    compare: steps.map(({ key, modRevision }) => compare(key, "mod", "=", modRevision)),
+    success: steps.map(({ action, key, value, lease }) =>
+      action === "delete" ? deleteRange(key) : put(key, value, { lease }),
+    ),
+  };
 }
 
 function groupBy<Item>(items: readonly Item[], groupKeyOf: (item: Item) => unknown): Item[][] {
@@ -241,6 +258,20 @@ async function* batchSteps(
     batchBytes += sizeBytes;
   }
   if (batch.length > 0) yield batch;
+}
+
+/** A round ends where the action changes, so that puts find the room that deletes have made. */
+async function* roundsOf(batches: AsyncIterable<PlannedStep[]>): AsyncGenerator<PlannedStep[][]> {
+  let round: PlannedStep[][] = [];
+  for await (const batch of batches) {
+    const action = round[0]?.[0]?.action ?? batch[0]?.action;
+    if (round.length === ROUND_BATCHES_MAX || action !== batch[0]?.action) {
+      yield round;
+      round = [];
+    }
+    round.push(batch);
+  }
+  if (round.length > 0) yield round;
 }
 
 /**

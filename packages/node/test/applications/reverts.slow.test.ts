@@ -250,20 +250,33 @@ revertTest(
 );
 
 revertTest(
+  "in a full store, a revert of many batches puts keys only after its deletes have made room",
+  SMALL,
+  async ({ client }) => {
+    const toRevision = await fill(client, "app/old/", 300, "old");
+    await client.deleteRange(APP);
+    await fill(client, "app/junk/", 300, "x".repeat(1000));
+    const confirm = async () => (await client.put("padding", "x".repeat(700_000))).created;
+    const { created, deleted } = await client.revert(APP, { toRevision, confirm });
+    assert.deepEqual([created, deleted], [300, 300]);
+  },
+);
+
+revertTest(
   "reverting keys: when a run is interrupted, it is reported as incomplete, and a second run finishes the work",
   {},
   async ({ client }) => {
-    const toRevision = await fill(client, "app/", 300, "old");
+    const toRevision = await fill(client, "app/", 1200, "old");
     await client.deleteRange(APP);
     const abort = new AbortController();
     const options = { toRevision, signal: abort.signal, onProgress: () => abort.abort() };
     await assert.rejects(client.revert(APP, options), {
       code: "canceled",
       outcome: "unknown",
-      message: /to revision 6 is incomplete/u,
+      message: new RegExp(`to revision ${toRevision} is incomplete`, "u"),
     });
-    assert.ok((await client.revert(APP, { toRevision })).created <= 200);
-    assert.equal((await client.list(APP)).count, 300);
+    assert.ok((await client.revert(APP, { toRevision })).created <= 1100);
+    assert.equal((await client.list(APP)).count, 1200);
   },
 );
 
