@@ -96,7 +96,12 @@ function putWorkload(
 const FILLED_BYTES = 200_000_000;
 
 /** Long enough for each member to take a snapshot of the filled store. */
-function filledWorkload(name: string, title: string, clients: number, valueBytes: number): Workload {
+function filledWorkload(
+  name: string,
+  title: string,
+  clients: number,
+  valueBytes: number,
+): Workload {
   const total = Math.round(FILLED_BYTES / valueBytes);
   return {
     ...putWorkload(name, [Math.sqrt(clients), clients, total], valueBytes),
@@ -211,9 +216,12 @@ export const WORKLOADS: readonly Workload[] = [
   // etcd has no increment, so its clients loop on compare-and-put.
   createWorkload("counter", "one counter, 16 clients", "counter", [4, 16, 4000]),
   // etcd has no commands, so its clients send a compare-and-put.
-  createWorkload("command-key", "commands that write a key, 256 clients", "keyCommand", [
-    16, 256, 20_000,
-  ]),
+  createWorkload(
+    "command-key",
+    "commands that write a key, 256 clients",
+    "keyCommand",
+    [16, 256, 20_000],
+  ),
   // Only through etcd's API. A small ConfigMap takes about this many bytes.
   {
     ...createWorkload("create", "Kubernetes' creates, 256 clients", "create", [3, 256, 20_000]),
