@@ -299,6 +299,8 @@ function conditionOf(
     case "disk stalled":
     case "disk full":
     case "lost files":
+    case "damaged log":
+    case "app failing":
       return roleOf(node, members);
   }
 }

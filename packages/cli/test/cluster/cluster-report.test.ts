@@ -11,6 +11,7 @@ import {
   progressFingerprint,
 } from "../../src/cluster/health/cluster-progress.ts";
 import { reportCluster } from "../../src/cluster/health/cluster-report.ts";
+import { findQuorumRisks, findRestartBlockers } from "../../src/cluster/health/findings.ts";
 import { describeHealth } from "../../src/cluster/reports/cluster-wording.ts";
 import { describeMissing, repairCommands } from "../../src/cluster/health/missing-nodes.ts";
 import { withoutNode } from "../../src/cluster/reports/loss-plan.ts";
@@ -494,4 +495,39 @@ test("cluster status: a snapshot that fails verification degrades the cluster, w
   const report = reportCluster([LEADER, answered("n2"), answered("n3", { snapshotFailure })]);
   assert.equal(report.health, "degraded");
   assert.match(report.reasons.join(), /^n3 keeps its log, because its snapshot .*runbooks/u);
+});
+
+test("cluster status: where a damaged log keeps everybody from winning, no election is promised", () => {
+  const leaderless = (id: string, index: number | null): NodeObservation =>
+    answered(id, {
+      leaderId: null,
+      lastLogTerm: 2,
+      voteFloor: index === null ? null : { index, term: 2 },
+    });
+  const whole = leaderless("n1", null);
+  const gone = { ...answered("n3"), answer: { kind: "refused" as const }, localState: null };
+  assert.equal(reportCluster([whole, leaderless("n2", 4), gone]).health, "noLeader");
+  for (const [third, codes] of [
+    [gone, ["damagedLog", "nodesDown", "quorumLost"]],
+    [leaderless("n3", 5), ["damagedLog", "damagedLog"]],
+  ] as const) {
+    const report = reportCluster([whole, leaderless("n2", 5), third]);
+    assert.deepEqual([report.health, report.isQuorumLost], ["noQuorum", true]);
+    assert.match(describeHealth(report).text, /^nothing can be committed: .*n2 cannot vote/u);
+    assert.deepEqual(
+      findQuorumRisks(report).map(({ code }) => code),
+      codes,
+    );
+  }
+  const repairing = answered("n3", { voteFloor: { index: 9, term: 2 } });
+  assert.equal(reportCluster([LEADER, answered("n2"), repairing]).health, "healthy");
+});
+
+test("cluster status: a member that cannot run its state machine degrades the cluster, and fails a wait for health", () => {
+  const counts = { handlerFailures: 0, timerFailures: 0, timers: null, postponedTimers: null };
+  const stateMachineActivity = { ...counts, overdueMs: null, failure: "no module" };
+  const report = reportCluster([LEADER, answered("n2"), answered("n3", { stateMachineActivity })]);
+  assert.deepEqual([report.health, report.nodes[2]?.health], ["degraded", "app failing"]);
+  assert.match(report.reasons.join(), /^n3 cannot run the state machine \(no module\).*restart/u);
+  assert.deepEqual([report.failureTolerance, findRestartBlockers(report)], [1, report.reasons]);
 });

@@ -79,6 +79,7 @@ export function buildStatus(node: Dependencies, measured: Measurements): NodeSta
     firstLogIndex: view.firstLogIndex,
     lastLogIndex: view.lastLogIndex,
     lastLogTerm: view.lastLogTerm,
+    voteFloor: view.voteFloor,
     durableIndex: view.durableIndex,
     logTail: driver.termRuns(LOG_TAIL_ENTRIES),
     members: memberStatuses(node, view),

@@ -96,6 +96,7 @@ export class RecoveryHandler {
       revision,
       logTail: driver.termRuns(lastLogIndex).slice(-TERM_RUNS_MAX),
       damagedUpTo: voteFloor?.index ?? null,
+      ...(voteFloor === null ? {} : { damagedTerm: voteFloor.term }),
       voters: configuration.voters,
       votersOutgoing: configuration.votersOutgoing,
       members: members.map((member) => ({ id: member.id, address: member.address })),

@@ -92,3 +92,20 @@ test("a follower that cannot merge exits once it holds far too many changes, and
   other?.start();
   await assert.rejects(scene.runFor(10_000), /would exhaust the memory/u);
 });
+
+test("a query that reaches a member without its module is answered by another", async (scene) => {
+  const { cluster, leader } = await start(scene);
+  for (const node of cluster.servers.toSorted(
+    (a, b) => Number(b === leader) - Number(a === leader),
+  )) {
+    const repair = breakRunner(scene, node, "run");
+    for (const consistency of ["linearizable", "stale"] as const) {
+      assert.deepEqual(
+        await scene.until(cluster.list.query("items", undefined, { consistency })),
+        [100_000],
+      );
+    }
+    repair();
+    await scene.runFor(31_000);
+  }
+});

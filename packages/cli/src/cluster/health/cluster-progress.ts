@@ -36,7 +36,7 @@ export function haveRejoined(
   if (nodes.some(({ id, role }) => role === null && ids.includes(id))) return false;
   if (leader === null) return health === "noQuorum";
   const isWorking = (node: NodeReport): boolean =>
-    node.health === "ok" &&
+    (node.health === "ok" || node.health === "app failing") &&
     node.term === leader.term &&
     (node === leader || node.role === "follower");
   const replying = nodes.filter(({ role, memberRole }) => role !== null && memberRole !== null);

@@ -23,7 +23,7 @@ import type { ClusterReport, NodeReport } from "./report-types.ts";
 import { hasCommitQuorum, lacksOnlySnapshotSpace } from "./commit-quorum.ts";
 import { describeCuts, partitionSides } from "./link-cuts.ts";
 import { findVolumeProblems, mountAdvice } from "./late-volumes.ts";
-import { withoutRemedy } from "./lost-quorum.ts";
+import { isAnyMissing, withoutRemedy } from "./lost-quorum.ts";
 import {
   describeReplay,
   hasInjectedFaults,
@@ -31,6 +31,7 @@ import {
   type NodeHealth,
   statusOf,
 } from "./node-health.ts";
+import { stateMachineFailures } from "./state-machine-failures.ts";
 import { findStateDivergences } from "./state-splits.ts";
 import { tolerableFailures, votingGroups } from "./safe-losses.ts";
 
@@ -73,6 +74,7 @@ const CAUSE_RANKS = {
   replaying: 5,
   diskFull: 6,
   diskStalled: 6,
+  damagedLog: 6,
   aimedFault: 7,
   refused: 8,
   lateVolume: 9,
@@ -81,6 +83,7 @@ const CAUSE_RANKS = {
   nodesDown: 11,
   startFailed: 11,
   quorumLost: 12,
+  stateMachine: 13,
 };
 
 /**
@@ -154,6 +157,10 @@ function collectFindings(report: UnassessedReport): Finding[] {
     ...perNode(injectedFaults),
     { reasons: stateMismatches(members, report) },
     lostQuorum(report),
+    ...stateMachineFailures(members).map((cause) => ({
+      reasons: [`${cause.text}; ${cause.remedy}`],
+      cause,
+    })),
   ];
 }
 
@@ -236,6 +243,11 @@ function findNodeProblem(node: NodeReport): Finding {
       const text = `${id} has lost its files, and no longer votes or stores entries: ${storageLoss}`;
       return { reasons, cause: { code: "filesLost", text, remedy: LOST_FILES_REMEDY } };
     }
+    case "damaged log": {
+      const text = `${id} cannot vote: its log was damaged, and no running voter has the entries that it lost`;
+      const remedy = "start any missing member; if none has those entries: quorate recover";
+      return { reasons: [text], cause: { code: "damagedLog", text, remedy } };
+    }
     case "disk full":
       return { reasons: [`${id} cannot write: ${storageShortage ?? "its disk is full"}`] };
     case "disk stalled":
@@ -288,6 +300,7 @@ function replayFinding(status: NodeStatus): Finding {
 const HEALTH_STATES_REPORTED_ELSEWHERE: ReadonlySet<NodeHealth> = new Set([
   "refused",
   "lost files",
+  "damaged log",
   "stale leader",
   "minority",
 ]);
@@ -476,7 +489,9 @@ function stateMismatches(nodes: readonly NodeReport[], report: UnassessedReport)
 }
 
 function lostQuorum({ isQuorumLost, nodes }: UnassessedReport): Finding {
-  if (!isQuorumLost || repairCommands(nodes).includes("quorate recover")) return {};
+  if (!isQuorumLost || !isAnyMissing(nodes) || repairCommands(nodes).includes("quorate recover")) {
+    return {};
+  }
   const text =
     "if the missing members are gone for good, the others can never elect a leader or replace them";
   const advice = mountAdvice(nodes)?.toLowerCase();

@@ -15,7 +15,7 @@ import { tolerableFailures } from "./safe-losses.ts";
 function isRecoverable(node: NodeReport): boolean {
   const { health, role, localState } = node;
   if (health === "refused") return !hasWrongDataDirectory(node);
-  if (health === "lost data" || health === "replaced") return false;
+  if (health === "lost data" || health === "replaced" || health === "damaged log") return false;
   return role !== null || localState !== null || health === "starting";
 }
 
@@ -43,6 +43,11 @@ export function isQuorumLost(
   if (nodes.every(({ role, health }) => role === null && health !== "lost data")) return false;
   const available = nodes.filter(isRecoverable).map(({ id }) => id);
   return tolerableFailures(voterSets, available) < 0;
+}
+
+/** False if the quorum is lost to damaged logs alone. */
+export function isAnyMissing(nodes: readonly NodeReport[]): boolean {
+  return nodes.some((node) => node.health !== "damaged log" && !isRecoverable(node));
 }
 
 /**

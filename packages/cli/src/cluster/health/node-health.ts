@@ -78,6 +78,9 @@ export interface NodeObservation {
  * - `lost files`: its files were deleted or replaced while it was running.
  * - `replaced`: its data is from before a restore or recovery of the cluster.
  * - `lagging`: a voter that follows the leader, but is not keeping up with the leader's log.
+ * - `damaged log`: there is no leader, and it votes for no other node, because none has the entries
+ * that its disk lost.
+ * - `app failing`: it serves the store, but cannot run the custom state machine.
  */
 export type NodeHealth =
   | "ok"
@@ -97,11 +100,13 @@ export type NodeHealth =
   | "replaced"
   | "refused"
   | "disk stalled"
-  | "disk full";
+  | "disk full"
+  | "damaged log"
+  | "app failing";
 
 /** Whether the node replies but can neither vote nor store entries. */
 export function cannotParticipate({ health }: { readonly health: NodeHealth }): boolean {
-  return ["disk full", "disk stalled", "lost files", "refused"].includes(health);
+  return ["disk full", "disk stalled", "lost files", "refused", "damaged log"].includes(health);
 }
 
 /** The node's status; null if it did not reply. */
@@ -236,6 +241,10 @@ export function nodeNote(
       return "a write is taking longer than four election timeouts";
     case "disk full":
       return `cannot write: ${statusOf(node)?.storageShortage ?? "its disk is full"}`;
+    case "damaged log":
+      return `votes only for a log that reaches entry ${statusOf(node)?.voteFloor?.index}`;
+    case "app failing":
+      return "cannot run the state machine";
     case "down":
       return downNote(node);
     case "waiting":

@@ -6,6 +6,7 @@ import { describeHealth } from "./cluster-wording.ts";
 import { reportStateMachine } from "./state-machine-lines.ts";
 import { repairCommands } from "../health/missing-nodes.ts";
 import { mountAdvice } from "../health/late-volumes.ts";
+import { isAnyMissing } from "../health/lost-quorum.ts";
 import type { Hints } from "../../shell/hints.ts";
 import type { StartProgress } from "../../local-cluster/processes/start-progress.ts";
 import type { Painter, Tone } from "../../output/colors.ts";
@@ -45,6 +46,8 @@ export const HEALTH_TONES: Readonly<Record<NodeHealth, Tone>> = {
   "disk stalled": "bad",
   "disk full": "bad",
   "lost files": "bad",
+  "damaged log": "bad",
+  "app failing": "bad",
 };
 
 const numberCell = (value: number | null): string => (value === null ? "-" : String(value));
@@ -88,9 +91,12 @@ export function healthLine(report: ClusterReport, paint: Painter, hints: Hints):
   const repairHint = repairs.length === 0 ? "" : `   Repair: ${hints.rewrite(repairs.join("; "))}`;
   const advice = mountAdvice(report.nodes);
   const mountHint = advice === null ? "" : `${advice}. `;
+  const condition = isAnyMissing(report.nodes)
+    ? "If the missing members are gone for good"
+    : "To go on without the lost entries";
   const recoverHint =
     report.isQuorumLost && !repairs.includes("quorate recover")
-      ? hints.rewrite(`\n  ${mountHint}If the missing members are gone for good: quorate recover`)
+      ? hints.rewrite(`\n  ${mountHint}${condition}: quorate recover`)
       : "";
   return `${paint(HEALTH_SYMBOL_TONES[sign], sign)} ${text}${repairHint}${recoverHint}`;
 }
@@ -195,6 +201,7 @@ function activityFields({ stateMachineActivity: activity }: NodeStatus): JsonVal
     timers: jsonCount(activity.timers),
     postponedTimers: jsonCount(activity.postponedTimers),
     overdueMs: activity.overdueMs,
+    failure: activity.failure ?? null,
   };
 }
 

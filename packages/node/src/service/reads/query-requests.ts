@@ -135,6 +135,7 @@ export class QueryRequests {
       owner: context,
       call: request.query,
       retry: () => this.#serve(query),
+      refuse: done,
       done: (answer, { revision, appliedIndex, changeCount }) => {
         // The query may have waited for the thread, and then read a state from after a revocation.
         const denial = access.policy.authorize(request, caller);

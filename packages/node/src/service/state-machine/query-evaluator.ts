@@ -1,6 +1,7 @@
 import type { BatchResult } from "../../handlers/handler-runner.ts";
 import { interruptedReply } from "../../handlers/outcome.ts";
 import type { ServiceDependencies } from "../member-parts.ts";
+import type { Refusal } from "../refusal.ts";
 import { CallQueue } from "./call-queue.ts";
 import { StateCopy } from "./state-copy.ts";
 
@@ -21,6 +22,8 @@ interface Query {
   done(answer: Uint8Array | null, point: ReadPoint): void;
   /** Called instead of `done`, if the query must pass backpressure and its checks again. */
   retry(): void;
+  /** Called instead of `done`, if the client must ask another member. */
+  refuse(refusal: Refusal): void;
 }
 
 /** Runs a state machine's queries in the handlers' thread, on a copy of the committed state. */
@@ -68,8 +71,15 @@ export class QueryEvaluator {
 
   #settle(queries: readonly Query[], result: BatchResult, point: ReadPoint): void {
     if (result.kind === "stateLost") return;
-    if (result.kind !== "ran") {
-      const { call } = queries[result.kind === "interrupted" ? result.position : 0] as Query;
+    if (result.kind === "notLoaded") {
+      const message = `this node cannot run its state machine: ${result.reason}`;
+      const queued = [...this.#queue];
+      for (const query of queued) this.#queue.delete(query);
+      for (const query of queued) query.refuse({ code: "behind", message });
+      return;
+    }
+    if (result.kind === "interrupted") {
+      const { call } = queries[result.position] as Query;
       // Equal queries fail with it, because its client has been resending it.
       for (const query of [...this.#queue].filter((one) => Buffer.compare(one.call, call) === 0)) {
         this.#queue.delete(query);
