@@ -16,8 +16,9 @@ export interface ContentCheck {
   /** Takes the next chunk as it is read back from the disk, and keeps no reference to it. */
   write(chunk: Uint8Array): void;
   /**
-   * Called after the last chunk. `isIntact` tells whether the bytes that were read back match
-   * `snapshotId`. Returns whether the file may be used.
+   * Called after the last chunk. Returns whether the file may be used. `isIntact` is false if the
+   * disk is known to have returned other bytes than were written. That may only be found out after a
+   * rejection, and this is then called again.
    */
   finish(isIntact: boolean): boolean;
 }

@@ -99,8 +99,8 @@ export interface StateMachine<Result> {
   restore(): StateRestorer;
   /**
    * Like {@link restore}, but only validates the snapshot, without building a second state. The log
-   * is compacted only after its snapshot has passed this check. If absent, only the file's hash is
-   * verified.
+   * is compacted only after its snapshot has passed this check. It must detect damaged bytes. If absent,
+   * only the file's size is verified.
    */
   check?(): StateRestorer;
 }

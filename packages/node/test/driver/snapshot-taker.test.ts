@@ -261,7 +261,8 @@ test("SnapshotTaker: the chunk size increases, up to a limit, when the log grows
     for (; scene.calls.length > 0; calls++) scene.endCall();
     return calls;
   };
-  assert.deepEqual([callsWith(0), callsWith(1_000_000)], [16 + 1, 4 + 1]);
+  // Two calls read the file back.
+  assert.deepEqual([callsWith(0), callsWith(1_000_000)], [16 + 2, 4 + 2]);
 });
 
 test("SnapshotTaker: after a large snapshot, the log size that triggers the next snapshot is randomly lowered by up to 20%", () => {

@@ -199,3 +199,21 @@ test(
     assert.deepEqual(scene.writes, ["direct 0", "direct 1", "direct 2", "cached 3"]);
   },
 );
+
+for (const refusesOpen of [false, true]) {
+  test(`snapshot appender: a large file is read back whole, ${refusesOpen ? "without" : "with"} O_DIRECT`, async (t) => {
+    const scene = new AppenderFixture(t).watch(t, true);
+    scene.refusesOpen = refusesOpen;
+    const writer = scene.store.create(1, 1);
+    await new Promise<void>((done) => writer.write(CONTENT, done));
+    const chunks: Buffer[] = [];
+    const check = {
+      write: (chunk: Uint8Array) => void chunks.push(Buffer.from(chunk)),
+      finish: (isIntact: boolean) => isIntact,
+    };
+    await new Promise<void>((done) => writer.finish(done, check));
+    assert.ok(Buffer.concat(chunks).equals(CONTENT));
+    assert.ok(readdirSync(scene.disk.path("")).includes("1-1.snap"));
+    assert.ok(scene.directHandles.every(({ fd }) => fd === -1));
+  });
+}
