@@ -94,7 +94,7 @@ export const DATA_SAFETY_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "revert-overwrites-a-later-change",
     file: "packages/client/src/revert/revert.ts",
-    find: '[compare(key, "mod", "=", modRevision)]',
+    find: 'steps.map(({ key, modRevision }) => compare(key, "mod", "=", modRevision))',
     replace: "[]",
     test: "packages/node/test/applications/reverts.slow.test.ts",
   },

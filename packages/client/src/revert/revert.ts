@@ -100,7 +100,8 @@ export async function revert(
         const outcomes = await Promise.allSettled(
           round.map((batch) => writer.write(batch).then(() => onProgress(progress()))),
         );
-        for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
+        const failure = outcomes.find((outcome) => outcome.status === "rejected");
+        if (failure !== undefined) throw failure.reason;
       }
     }
     const { revision, failed, failures } = writer;
