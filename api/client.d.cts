@@ -1925,7 +1925,9 @@ declare const STATUS: Structure<{
     readonly timers: number | null;
     readonly postponedTimers: number | null;
     readonly overdueMs: number | null;
+    readonly failure?: string;
   }>;
+  voteFloor: Optional<{ readonly index: number; readonly term: number } | null>;
 }>;
 interface StatusOptions extends RequestOptions {
   readonly member?: NodeId | null;
