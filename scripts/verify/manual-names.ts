@@ -39,6 +39,9 @@ const THIRD_PARTY_NAMES = {
   esbuild: ["--banner", "--bundle", "--external", "--outfile", "--platform"],
   etcdctl: ["--cacert", "--cert", "--cluster", "--dial-timeout", "--key", "--peer-urls"],
   deployment: ["--build", "--format", "--from-file", "--now", "--pull", "--rm"],
+  grep: ["--exclude-dir"],
+  // The upgrade guide names it.
+  previousRelease: ["lease-reads"],
   compose: ["--force-recreate", "--no-deps"],
   kubectl: [
     "--cascade",
@@ -102,6 +105,7 @@ export function unknownNames(markdown: string, names: Names): string[] {
     new RegExp(String.raw`\b${name}\b`, "u").test(names.code);
   const isName = (name: string): boolean =>
     name in SETTINGS ||
+    foreign.includes(name) ||
     commands.some((command) => command.name() === name) ||
     names.code.includes(`"${name}"`);
   return extractCode(markdown).flatMap(({ line, text }) => {
