@@ -10,7 +10,8 @@ import { WRITE_TIMEOUT_MS, Writer } from "./writer.ts";
 /**
  * Sections that are tested elsewhere: manual-hosts.slow.test.ts runs the appendix, the proof
  * `systemd` the steps on disks, and the proofs `compose` and `archiver` their sections. The steps
- * for a custom state machine need a user's own project.
+ * for a custom state machine need a user's own project, and the last two sections need the
+ * previous release's package.
  */
 const NOT_RUN = new Set([
   "Compose",
@@ -20,6 +21,8 @@ const NOT_RUN = new Set([
   "Restore its archive",
   "Empty a data directory",
   "Appendix: without auto-join",
+  "Upgrade the archiver",
+  "Plaintext daemons",
 ]);
 
 /** Simulates a reader of the guide, who runs each of its command blocks once. */
