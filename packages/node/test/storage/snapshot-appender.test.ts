@@ -15,7 +15,7 @@ import {
   PAGE_CACHED_PREFIX_BYTES,
 } from "../../src/storage/snapshot/snapshot-appender.ts";
 import { SnapshotDisk } from "../../src/storage/snapshot/snapshot-disk.ts";
-import { HEADER_BYTES } from "../../src/storage/snapshot/snapshot-file.ts";
+import { HEADER_BYTES, readContent } from "../../src/storage/snapshot/snapshot-file.ts";
 import { FileSnapshotStore } from "../../src/storage/snapshot/snapshot-store.ts";
 import { writeSnapshot } from "../contracts/snapshot-store.ts";
 
@@ -217,3 +217,21 @@ for (const refusesOpen of [false, true]) {
     assert.ok(scene.directHandles.every(({ fd }) => fd === -1));
   });
 }
+
+test("snapshot appender: a direct read that is refused for its alignment goes through the page cache, but a disk error does not", async (t) => {
+  const scene = new AppenderFixture(t);
+  await scene.write();
+  await using handle = await promises.open(scene.disk.path("1-1.snap"));
+  const readBack = async (code: string): Promise<Buffer> => {
+    let count = 0;
+    const read = (...args: [Uint8Array, number, number, number]) =>
+      ++count % 3 === 0 ? Promise.reject(failure(code)) : handle.read(...args);
+    const chunks: Buffer[] = [];
+    const keep = (chunk: Uint8Array): boolean => chunks.push(Buffer.from(chunk)) > 0;
+    const direct = { read } as FileHandle;
+    await readContent(handle, CONTENT.length, keep, { chunkBytes: DIRECT_BLOCK_BYTES, direct });
+    return Buffer.concat(chunks);
+  };
+  assert.ok((await readBack("EINVAL")).equals(CONTENT));
+  await assert.rejects(readBack("EIO"), { code: "EIO" });
+});
