@@ -88,8 +88,8 @@ test("send window: a busy connection regains its rate after its route has become
   }
 });
 
-test("send window: a connection that starts late gets a share of a busy thin link, whose queue stays short", () => {
-  for (const bytesPerMs of [500, 1250]) {
+test("send window: a connection that starts late gets a share of a busy link, whose queue stays short", () => {
+  for (const bytesPerMs of [500, 1250, 12_500]) {
     for (const roundTripMs of [2, 20, 100]) {
       const link = new Link(bytesPerMs, roundTripMs);
       const [early, late] = [link.connect(), link.connect()];
