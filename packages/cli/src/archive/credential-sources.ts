@@ -36,6 +36,13 @@ interface Timing {
 
 const DEFAULT_TIMING: Timing = { idleTimeoutMs: 10_000, deadlineMs: 30_000 };
 const INSTANCE_ROLE = "the instance's role";
+const PROFILE_FILES = {
+  AWS_CONFIG_FILE: "~/.aws/config",
+  AWS_SHARED_CREDENTIALS_FILE: "~/.aws/credentials",
+};
+const DEFAULT_SECTION = /^\s*\[(?:profile\s+)?default\]/u;
+const IDENTITY_SETTING =
+  /^[ \t]*(aws_access_key_id|aws_secret_access_key|role_arn|web_identity_token_file)[ \t]*=[ \t]*\S/mu;
 
 /**
  * The SDK reads `process.env`, so `environment` must agree with it.
@@ -73,14 +80,44 @@ export async function findCredentials(
     if (!isProfileAbsent((error as Error).cause, profile)) throw error;
     if (namedProfile !== null) throw absentProfileError(namedProfile);
   }
+  refuseIncompleteDefaultProfile(environment);
   return open(roleSource(environment, () => defaultProvider(options)()));
 }
 
 /** The SDK takes an unreadable file for an empty one, which would lead on to the machine's role. */
 function requireReadableProfiles(environment: Environment): void {
-  for (const variable of ["AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE"]) {
+  for (const variable of Object.keys(PROFILE_FILES)) {
     const path = environmentValue(environment, variable, expandTilde);
     if (path !== null) withFileErrorsOrNull(path, "read", () => readFileSync(path));
+  }
+}
+
+/** The SDK reports half of a pair of settings as it does no profile at all. */
+function refuseIncompleteDefaultProfile(environment: Environment): void {
+  for (const [variable, usualPath] of Object.entries(PROFILE_FILES)) {
+    const path = environmentValue(environment, variable, expandTilde) ?? expandTilde(usualPath);
+    const setting = readIfPossible(path)
+      .split(/^(?=[ \t]*\[)/mu)
+      .filter((section) => DEFAULT_SECTION.test(section))
+      .map((section) => IDENTITY_SETTING.exec(section)?.[1])
+      .find((name) => name !== undefined);
+    if (setting === undefined) continue;
+    throw new CommandError("usage", 'the profile "default" is incomplete', {
+      why: [
+        `it has ${setting} in ${path}, so no other source is tried`,
+        "keys need aws_access_key_id and aws_secret_access_key, and role_arn needs source_profile, credential_source or web_identity_token_file",
+      ],
+      try: [`complete the profile, or remove ${setting} from it`],
+    });
+  }
+}
+
+/** The generated unit hides home directories. */
+function readIfPossible(path: string): string {
+  try {
+    return readFileSync(path, "utf8");
+  } catch {
+    return "";
   }
 }
 

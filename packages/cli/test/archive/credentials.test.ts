@@ -128,7 +128,10 @@ for (const [name, variablesOf] of Object.entries(TOKEN_SOURCES)) {
 }
 
 test("credentials: empty variables and a default profile without keys leave the instance's role", async (t) => {
-  const AWS_CONFIG_FILE = fileWith(t, "[default]\nregion=eu-west-1\n");
+  const AWS_CONFIG_FILE = fileWith(
+    t,
+    "[default]\nregion=x\n#role_arn=a\n[profile b]\nrole_arn=b\n",
+  );
   await setVariables(t, { AWS_CONFIG_FILE, AWS_PROFILE: "", AWS_ROLE_ARN: "" });
   assert.equal(await keyId(), "MACHINE");
   process.env["AWS_EC2_METADATA_DISABLED"] = "true";
@@ -143,6 +146,18 @@ const BROKEN_SOURCES: [string, (t: TestContext) => Variables, RegExp][] = [
     "a default profile whose process fails",
     (t) => ({ AWS_CONFIG_FILE: fileWith(t, "[default]\ncredential_process=false\n") }),
     /"default" gave no/u,
+  ],
+  [
+    "a default profile with half of its keys",
+    (t) => ({
+      AWS_SHARED_CREDENTIALS_FILE: fileWith(t, "[a]\r\n\r\n[default]\r\naws_access_key_id = x\r\n"),
+    }),
+    /"default" is incomplete.*aws_access_key_id/u,
+  ],
+  [
+    "a default profile whose role has no source",
+    (t) => ({ AWS_CONFIG_FILE: fileWith(t, `[default]\nrole_arn=${ROLE}\n`) }),
+    /"default" is incomplete.*role_arn/u,
   ],
   ["an unreadable file", (t) => ({ AWS_CONFIG_FILE: temporaryFolder(t) }), /cannot be read/u],
   ["half a web identity", () => ({ AWS_ROLE_ARN: ROLE }), /go together/u],
