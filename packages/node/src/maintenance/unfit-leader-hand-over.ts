@@ -1,8 +1,9 @@
-import type { NodeStatus } from "@quorate/wire";
+import type { NodeId, NodeStatus } from "@quorate/wire";
 import type { Timer } from "../ports/clock.ts";
 import type { Forwarder } from "../service/forwarding/forwarder.ts";
 import type { ServiceDependencies } from "../service/member-parts.ts";
 import { ownRequestContext, type RequestContext } from "../service/request-context.ts";
+import { awaitTransferTarget } from "../service/transfer-target.ts";
 
 /**
  * The delay before each attempt to transfer leadership. It is longer than the storage's retry
@@ -99,8 +100,18 @@ export class UnfitLeaderHandOver {
       (reply) => {
         const isFitter =
           "type" in reply && reply.type === "StatusReply" && this.#wouldDoBetter(reply.status);
-        if (isFitter && this.#shouldHandOver()) driver.transferLeadership(target, () => undefined);
+        if (isFitter) this.#handOverTo(target);
       },
     );
+  }
+
+  /** A transfer stops writes until its target has caught up, which matters if the store takes any. */
+  #handOverTo(target: NodeId): void {
+    const transfer = (obstacle: string | null): void => {
+      if (obstacle !== null || !this.#shouldHandOver()) return;
+      this.#node.driver.transferLeadership(target, () => undefined);
+    };
+    if (this.#servesStore()) awaitTransferTarget(this.#node, target, transfer);
+    else transfer(null);
   }
 }

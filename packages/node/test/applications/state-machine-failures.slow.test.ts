@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { resultOrError } from "../../../sim/src/clients/sim-program.ts";
 import type { SimNode } from "../../../sim/src/machine/sim-node.ts";
 import { DEFAULT_STORE_LIMITS, MACHINE_QUOTA_FACTOR } from "../../src/kv/state/store-limits.ts";
 import { ListCluster } from "./list-cluster.ts";
@@ -108,4 +109,19 @@ test("a query that reaches a member without its module is answered by another", 
     repair();
     await scene.runFor(31_000);
   }
+});
+
+test("a leader that cannot run it does not pause the store for a successor that is far behind", async (scene) => {
+  const { cluster, leader } = await start(scene);
+  const [other, fit] = cluster.servers.filter((node) => node !== leader);
+  scene.streams.links.limit(fit?.host ?? "", { down: { bytesPerMs: 100, delayUs: 1000 } });
+  for (const node of [leader, other ?? assert.fail()]) breakRunner(scene, node, "run");
+  for (let n = 0; n < 4; n++) await scene.until(cluster.client.put("k", Buffer.alloc(500_000)));
+  void resultOrError(cluster.list.apply("drop"));
+  for (let n = 0; n < 40; n++) {
+    await scene.runFor(200);
+    await scene.until(cluster.client.put("k", "v"), 250);
+  }
+  await scene.runFor(20_000);
+  assert.equal(cluster.leader, fit);
 });
