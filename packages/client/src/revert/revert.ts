@@ -100,8 +100,7 @@ export async function revert(
         const outcomes = await Promise.allSettled(
           round.map((batch) => writer.write(batch).then(() => onProgress(progress()))),
         );
-        const failure = outcomes.find((outcome) => outcome.status === "rejected");
-        if (failure !== undefined) throw failure.reason;
+        throwWorstFailure(outcomes);
       }
     }
     const { revision, failed, failures } = writer;
@@ -226,6 +225,16 @@ class BatchWriter {
       this.failures.push({ action: "skip", key, reason, lease: null });
     }
   }
+}
+
+/** A refusal says that nothing was written, so it must not hide a batch that may have been. */
+function throwWorstFailure(outcomes: readonly PromiseSettledResult<void>[]): void {
+  const failures = outcomes.filter((outcome) => outcome.status === "rejected");
+  const worst =
+    failures.find(
+      ({ reason }) => !(reason instanceof RequestError && reason.outcome === "notApplied"),
+    ) ?? failures[0];
+  if (worst !== undefined) throw worst.reason;
 }
 
 function ifUnchanged(steps: readonly PlannedStep[]) {
