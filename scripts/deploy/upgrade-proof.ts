@@ -62,7 +62,7 @@ export async function proveUpgrade(folder: string, basePort: number): Promise<vo
   );
 
   const plaintext = await terminal.try(
-    `${nodeCommand(released.quorate)} get shop/written/0 --timeout 5s`,
+    `env -u QUORATE_CREDENTIALS ${nodeCommand(released.quorate)} get shop/written/0 --timeout 5s`,
   );
   assert.notEqual(plaintext.code, 0);
   assert.match(plaintext.stderr, /TLS/u);
