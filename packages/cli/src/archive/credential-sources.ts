@@ -42,7 +42,7 @@ const PROFILE_FILES = {
 };
 const DEFAULT_SECTION = /^\s*\[(?:profile\s+)?default\]/u;
 const IDENTITY_SETTING =
-  /^[ \t]*(aws_access_key_id|aws_secret_access_key|role_arn|web_identity_token_file)[ \t]*=[ \t]*\S/mu;
+  /^[ \t]*(aws_access_key_id|aws_secret_access_key|role_arn|web_identity_token_file)[ \t]*=[ \t]*\S/imu;
 
 /**
  * The SDK reads `process.env`, so `environment` must agree with it.

@@ -159,6 +159,13 @@ const BROKEN_SOURCES: [string, (t: TestContext) => Variables, RegExp][] = [
     (t) => ({ AWS_CONFIG_FILE: fileWith(t, `[default]\nrole_arn=${ROLE}\n`) }),
     /"default" is incomplete.*role_arn/u,
   ],
+  [
+    "a default profile with its keys in capitals, which the SDK does not read",
+    (t) => ({
+      AWS_CONFIG_FILE: fileWith(t, "[default]\nAWS_ACCESS_KEY_ID=x\nAWS_SECRET_ACCESS_KEY=s\n"),
+    }),
+    /"default" is incomplete.*AWS_ACCESS_KEY_ID.*need aws_access_key_id/u,
+  ],
   ["an unreadable file", (t) => ({ AWS_CONFIG_FILE: temporaryFolder(t) }), /cannot be read/u],
   ["half a web identity", () => ({ AWS_ROLE_ARN: ROLE }), /go together/u],
   [
