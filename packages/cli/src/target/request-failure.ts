@@ -244,11 +244,16 @@ export async function explainFailure(failedRequest: FailedRequest): Promise<Comm
     ...(isUninitialized(report) ? ["quorate init"] : []),
     ...(isUnreachable ? newUserSuggestions(target) : []),
   ];
-  const statusCommands =
-    reason === "notApplied" ? ["quorate status --wait healthy"] : ["quorate status"];
+  const status = reason === "notApplied" ? "quorate status --wait healthy" : "quorate status";
   return new CommandError(reason, failureMessage(reason, failedRequest, report), {
     why: whyLines,
-    try: [...repairs, ...statusCommands],
+    try: withCommand(repairs, status),
     cause: error,
   });
+}
+
+/** Appends `command`, unless it is already suggested with a note. */
+function withCommand(remedies: readonly string[], command: string): readonly string[] {
+  const isSuggested = remedies.some((remedy) => remedy.startsWith(`${command}   (`));
+  return isSuggested ? remedies : [...remedies, command];
 }

@@ -25,3 +25,8 @@ test("a CLI error suggests 'quorate del' only when the storage quota is exceeded
     "quorate lease list,quorate lease revoke ID",
   );
 });
+
+test("a CLI error suggests 'quorate status' once, with or without a note", async () => {
+  assert.match(await adviceFor("notUpgraded", null), /^quorate status {3}\([^,]*\)$/u);
+  assert.equal(await adviceFor("notMember", null), "quorate status");
+});
