@@ -280,6 +280,22 @@ revertTest(
   },
 );
 
+revertTest(
+  "a refused batch does not hide a later one whose outcome is unknown",
+  { ...ONE_NODE, storeLimits: { ...DEFAULT_STORE_LIMITS, maxTxnOps: 50 } },
+  async ({ client }, scene) => {
+    // The first batch has too many operations. The second is still on its way at the timeout.
+    await fill(client, "app/", 100, "old");
+    const { revision: toRevision } = await client.put("app/large", Buffer.alloc(300_000));
+    await client.deleteRange(APP);
+    scene.streams.links.limit("n1", { down: { bytesPerMs: 100, delayUs: 1000 } });
+    await assert.rejects(client.revert(APP, { toRevision, timeoutMs: 1000 }), {
+      code: "timeout",
+      outcome: "unknown",
+    });
+  },
+);
+
 test("reverting keys: when the cluster has been rebuilt since the preview, the previewed changes are not applied", async (scene) => {
   const { cluster, client } = await setUp(scene);
   await scene.until(client.put("app/a", "old"));

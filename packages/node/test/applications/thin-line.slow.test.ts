@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import type { Deployment } from "../../../sim/src/applications/deployment.ts";
 import { resultOrError } from "../../../sim/src/clients/sim-program.ts";
+import { FrontEnd } from "../../../sim/src/etcd/front-end.ts";
+import { SimCall } from "../../../sim/src/etcd/sim-call.ts";
 import { type Scene, test } from "./scene.ts";
 
 /** 8 Mbit/s, which carries 500 kB/s to each of two followers. */
@@ -48,3 +50,27 @@ test("thin line: a small write does not queue behind other connections' large wr
   // One large write is in the log, for 0.6 s. A turn after all 16 writers would take 10 s.
   for (let count = 0; count < 3; count++) await scene.until(client.put("key", "new"), 2000);
 });
+
+for (const via of ["the leader", "a follower"]) {
+  test(`thin line: the leader can be moved under puts through etcd's API on ${via}`, async (scene) => {
+    const cluster = await scene.cluster({
+      etcd: { sessionTtlMs: 60_000, onServing: () => undefined },
+    });
+    const { client } = scene.program("operator", { endpoints: cluster.endpoints });
+    const { leader } = cluster;
+    const follower = cluster.servers.find((node) => node !== leader) ?? assert.fail();
+    const node = (via === "the leader" ? leader : follower)?.servingNode ?? assert.fail();
+    const connection = new FrontEnd(node).connect("writer");
+    const request = { key: Buffer.from("key"), value: Buffer.alloc(12_000) };
+    const put = (): void => {
+      void new SimCall(connection, 30_000).unary("Put", request);
+      scene.after(12, put);
+    };
+    scene.streams.links.limit(leader?.host ?? "", { up: THIN });
+    put();
+    await scene.runFor(15_000);
+    assert.equal(cluster.leader, leader);
+    assert.ok((await scene.until(client.list("key"))).revision > 300);
+    assert.equal((await scene.until(client.moveLeader(follower.id))).leaderId, follower.id);
+  });
+}
