@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SendWindow } from "../../src/net/flow/send-window.ts";
+import { SeededRandom } from "@quorate/wire/random";
 import { ManualTime } from "../../../testkit/src/manual-time.ts";
 
 const FRAME_BYTES = 1000;
@@ -8,6 +9,9 @@ const FRAME_BYTES = 1000;
 /** Connections of one process that send over one link with a FIFO queue, in virtual time. */
 class Link {
   roundTripMs: number;
+  /** Each round trip differs from `roundTripMs` by up to this much. */
+  jitterMs = 0;
+  readonly #random = new SeededRandom("jitter");
   readonly #bytesPerMs: number;
   readonly #stack = { ...new ManualTime().stack, nowMs: () => this.#nowMs };
   readonly #senders: Sender[] = [];
@@ -61,7 +65,8 @@ class Link {
   #ping({ window, pongs }: Sender): void {
     const nonce = ++this.#nonce;
     window.onPingSent(nonce);
-    pongs.push({ nonce, atMs: Math.max(this.#idleAtMs, this.#nowMs) + this.roundTripMs });
+    const delayMs = this.roundTripMs + (this.#random.below(2001) / 1000 - 1) * this.jitterMs;
+    pongs.push({ nonce, atMs: Math.max(this.#idleAtMs, this.#nowMs) + delayMs });
   }
 }
 
@@ -84,6 +89,21 @@ test("send window: a busy connection regains its rate after its route has become
       link.run(addedMs > 40 && addedMs < 45 ? 60_000 : 10_000);
       const [rate = 0] = link.run(5000);
       assert.ok(rate > 1900, `${rate} kB/s after ${beforeMs} ms became ${link.roundTripMs} ms`);
+    }
+  }
+});
+
+test("send window: jitter around the target delay does not hide a longer route", () => {
+  for (const jitterMs of [2, 5, 10]) {
+    for (const addedMs of [41, 42, 43]) {
+      const link = new Link(100_000, 2);
+      link.connect().loadBytesPerMs = 4000;
+      link.run(2000);
+      link.roundTripMs += addedMs;
+      link.jitterMs = jitterMs;
+      link.run(40_000);
+      const [rate = 0] = link.run(5000);
+      assert.ok(rate > 3800, `${rate} kB/s after a rise of ${addedMs} ± ${jitterMs} ms`);
     }
   }
 });
