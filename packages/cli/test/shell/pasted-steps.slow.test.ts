@@ -19,7 +19,8 @@ const NOT_PASTED = /^(?:npm start|npx quorate put hello)/u;
 /** The first word of each command, unless it belongs to the shell. */
 const PROGRAM =
   /(?<=(?:^|&&|;|\(|\bdo)\s*)\b(?!(?:for|while|until|do|done|if|then|else|fi|set|export|echo|break|exit)\b)[a-z]+(?= )/gmu;
-const RESTART = /systemctl restart|compose (?:restart|up .*\bn\d)/u;
+/** Of a member. The archiver is none. */
+const RESTART = /systemctl restart(?! quorate-archiver)|compose (?:restart|up .*\bn\d)/u;
 const WAIT = "status --wait healthy";
 
 /** The calls that `block` makes in one run for each call number that fails. No real program can be found. */
