@@ -74,6 +74,10 @@ test("bench: one table compares both of Quorate's APIs with etcd", () => {
     "| --- | --: | --: | --: | --: | --: | --: |",
     "| put, 1 client | 300/s | 2; 3 ms | 100/s | 2; 3 ms | 3.00 (2.00 to 4.00) | 0.60 (0.50 to 0.70) |",
   ]);
+
+  // etcd's API has no commands, so it skips that workload.
+  const withoutApi = all.filter(({ system }) => system !== "etcd-api");
+  assert.match(formatTables(withoutApi, Object.keys(rates)), /\(2\.00 to 4\.00\) \| +\|$/mu);
 });
 
 test("bench: the comparison of two followers' CPU use is not biased by their order or by changes in machine speed", () => {

@@ -32,7 +32,9 @@ function formatTable(
       measured.filter((one) => one.workload === name && one.system === system);
     const [own, other] = [resultsFor(ours), resultsFor(theirs)];
     if (own.length === 0 || other.length === 0) return [];
-    const ratios = compared.map((system) => formatRatio(computeRatio(resultsFor(system), other)));
+    const ratios = compared
+      .map((system) => resultsFor(system))
+      .map((results) => (results.length === 0 ? "" : formatRatio(computeRatio(results, other))));
     return [
       [title, formatScore(own), formatTail(own), formatScore(other), formatTail(other), ...ratios],
     ];
