@@ -10,8 +10,8 @@ import { WRITE_TIMEOUT_MS, Writer } from "./writer.ts";
 /**
  * Sections that are tested elsewhere: manual-hosts.slow.test.ts runs the appendix, the proof
  * `systemd` the steps on disks, and the proofs `compose` and `archiver` their sections. The steps
- * for a custom state machine need a user's own project, and the last two sections need the
- * previous release's package.
+ * for a custom state machine need a user's own project, and the last three sections need the
+ * previous release.
  */
 const NOT_RUN = new Set([
   "Compose",
@@ -22,6 +22,7 @@ const NOT_RUN = new Set([
   "Empty a data directory",
   "Appendix: without auto-join",
   "Upgrade the archiver",
+  "Before the first restart",
   "Plaintext daemons",
 ]);
 

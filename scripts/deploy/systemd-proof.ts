@@ -104,6 +104,8 @@ async function assertOriginalMembers(terminal: Terminal): Promise<void> {
 
 async function changeUnits(terminal: Terminal): Promise<void> {
   const printed = await terminal.type("quorate new prod --update -o json");
+  // The old unit has no checksum, so the update keeps it as an edited file.
+  await terminal.type("mv prod/quorate.service.new prod/quorate.service");
   await terminal.type((JSON.parse(printed) as { next: string[] }).next.join("\n"));
   await assertOriginalMembers(terminal);
   for (const host of [1, 2]) {
