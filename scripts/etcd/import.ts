@@ -62,11 +62,14 @@ async function pausedImport(
   args: string,
   key: string,
 ): Promise<() => ReturnType<typeof terminal.try>> {
-  const ended = terminal.try(`quorate import ${args} --timeout 1m & echo $! >import.pid; wait $!`);
   using target = new etcd.EtcdClient(cluster.endpoints[0] ?? "");
   const watch = target.stream("Watch", { timeoutMs: 120_000 });
-  watch.send({ createRequest: { key: Buffer.from(key), startRevision: 1 } });
-  for await (const { events } of watch) if (events.length > 0) break;
+  // An import may raise the revision and end the history, so the watch must exist before it starts.
+  watch.send({ createRequest: { key: Buffer.from(key) } });
+  const replies = watch[Symbol.asyncIterator]();
+  await replies.next();
+  const ended = terminal.try(`quorate import ${args} --timeout 1m & echo $! >import.pid; wait $!`);
+  assert.equal((await replies.next()).value?.events.length, 1);
   await terminal.type("kill -STOP $(cat import.pid)");
   return async () => {
     await terminal.type("kill -CONT $(cat import.pid)");
