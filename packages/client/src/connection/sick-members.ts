@@ -41,6 +41,7 @@ interface Failures {
 /**
  * The members that have recently failed this client, whatever the kind of request. It remembers
  * members instead of endpoints, because a load balancer's endpoint leads to a different member each time.
+ * Once it has forgotten a member that is still sick, one stale read may wait a second there.
  */
 export class SickMembers {
   readonly #nodes: Nodes;

@@ -5,7 +5,11 @@ import { RequestError } from "../runtime/request-error.ts";
 const FORMAT = "quorate-credentials";
 const VERSION = 1;
 
-/** What a program needs to use a secure cluster: the contents of a file such as `shop.creds`. */
+/**
+ * What a program needs to use a secure cluster: the contents of a file such as `shop.creds`, which
+ * is this object as JSON. A password takes precedence over a certificate. A node is verified by the
+ * name in its certificate, not by its address, so credentials work through TCP load balancers.
+ */
 export interface Credentials {
   readonly format: "quorate-credentials";
   readonly version: 1;
