@@ -12,7 +12,7 @@ export async function runLabProgram<Result>(
   job: "prepare" | "simulate" | "film" | "export-test",
   ...args: readonly string[]
 ): Promise<Result> {
-  const program = fileURLToPath(import.meta.resolve("#lab"));
+  const program = fileURLToPath(import.meta.resolve("#cli-jobs"));
   // Do not use `promisify`: the bundle replaces `execFile` with a lazy-loading wrapper, and
   // promisifying that wrapper would lose stderr.
   const [error, stdout, stderr] = await new Promise<[ExecFileException | null, string, string]>(

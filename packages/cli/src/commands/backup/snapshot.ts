@@ -25,7 +25,7 @@ import { exitCodeOf } from "../../shell/exit-codes.ts";
 import { sendRequest } from "../../target/request.ts";
 import { jsonCount, type JsonValue } from "../../output/json.ts";
 
-/** The output of the `check-backup` helper program. Must match packages/node/src/lab/main.ts. */
+/** The output of the `check-backup` helper program. Must match node/src/cli-jobs/main.ts. */
 type CheckResult = { summary: BackupSummary } | { code: BackupErrorCode; message: string };
 
 const EXAMPLES = `
@@ -114,7 +114,7 @@ async function checkBackup(
   input: AsyncIterable<Uint8Array | string>,
   onBytes: (bytes: number) => void,
 ): Promise<BackupSummary> {
-  const program = fileURLToPath(import.meta.resolve("#lab"));
+  const program = fileURLToPath(import.meta.resolve("#cli-jobs"));
   const child = spawn(process.execPath, [program, "check-backup"]);
   const outputOnExit = Promise.all([text(child.stdout), text(child.stderr), once(child, "close")]);
   // Ignore write errors: the helper stops reading as soon as it rejects the file, and its output

@@ -74,8 +74,8 @@ async function loadModuleInChild(
   modulePath: string,
   runAs: NodeId | null,
 ): Promise<ModuleProblem | null> {
-  /** `#lab` resolves to the program that implements the `check-app` subcommand. */
-  const program = fileURLToPath(import.meta.resolve("#lab"));
+  /** `#cli-jobs` resolves to the program that implements the `check-app` subcommand. */
+  const program = fileURLToPath(import.meta.resolve("#cli-jobs"));
   // Like each node, the check has a working directory of its own.
   const cwd = withFileErrors(tmpdir(), "written", () =>
     mkdtempSync(join(tmpdir(), "quorate-check-")),

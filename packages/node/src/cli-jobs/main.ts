@@ -12,9 +12,6 @@ import { KvRestorer } from "../kv/snapshot/kv-restorer.ts";
 import type { StorageErrorRecord } from "../storage/failures/storage-error.ts";
 import { StorageError, toErrorRecord } from "../storage/failures/storage-error.ts";
 import { runArchiveJob } from "../archive/archive-program.ts";
-import { type PreparedLogs, prepareLogs } from "./prepare-logs.ts";
-import { exportTest } from "./replay/export-test.ts";
-import { recordStory, simulateStory } from "./simulated-stories.ts";
 import { checkApp } from "./check-app.ts";
 
 // A hang-up reaches the command's whole process group.
@@ -26,17 +23,15 @@ async function run([
   secondArg = "",
   thirdArg = "",
 ]: readonly string[]): Promise<unknown> {
-  if (job === "prepare") return await prepareLogs(JSON.parse(firstArg) as PreparedLogs);
-  if (job === "simulate") return simulateStory(firstArg, secondArg === "with-rule");
-  if (job === "film") return recordStory(firstArg, secondArg === "with-rule");
-  if (job === "export-test") return await exportTest(firstArg, secondArg, thirdArg);
   if (job === "check-backup") return await checkBackup(process.stdin);
   if (job === "check-app") return await checkApp(firstArg, secondArg);
   if (job === "archive") return await runArchiveJob(JSON.parse(firstArg) as ArchiveJob);
   if (job === "inspect" || job === "verify") {
     return await inspectOrVerifyData(firstArg, secondArg, job === "verify", Number(thirdArg));
   }
-  throw new Error("this program is started by the quorate command");
+  // Loaded last, so that the jobs above do not pay for the Raft core and the stepped cluster.
+  const { runLabJob } = await import("../lab/lab-jobs.ts");
+  return await runLabJob(job, firstArg, secondArg, thirdArg);
 }
 
 try {
