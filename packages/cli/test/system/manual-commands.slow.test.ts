@@ -29,6 +29,7 @@ const TESTED_ELSEWHERE = [
   "docs/guides/state-machine.md", // state-machine-page.slow.test.ts
   "docs/guides/monitoring.md", // runbooks.slow.test.ts
   "docs/guides/runbooks.md", // runbooks.slow.test.ts
+  "docs/guides/undo.md#Keys were deleted by mistake", // revert.slow.test.ts
   "docs/guides/deploying.md", // npm run prove -- deploy
   "docs/guides/kubernetes.md", // npm run prove -- deploy
   "docs/guides/upgrading.md", // npm run prove -- deploy

@@ -1,4 +1,4 @@
-/** The revert command, and the runbook that uses it, on a real node. */
+/** The revert command, and the guide that uses it, on a real node. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -72,13 +72,13 @@ test("quorate revert: when keys change between the preview and the user's confir
   assert.equal(await intoClosedPipe("lock job"), "1");
 
   await quorate.succeed("compact", "3");
-  assert.match((await quorate.fail(1, ...revert, "-y")).stderr, /compacted.*runbook/su);
+  assert.match((await quorate.fail(1, ...revert, "-y")).stderr, /compacted.*undo\.md/su);
 });
 
-test("runbooks.md: deleted keys can be restored from the history and from the archive", async (t) => {
+test("undo.md: deleted keys can be restored from the history and from the archive", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 2);
   const shell = withFakeTty(new ManualShell(t, quorate));
-  const blocks = blocksOf("docs/guides/runbooks.md#Keys were deleted by mistake", "sh");
+  const blocks = blocksOf("docs/guides/undo.md#Keys were deleted by mistake", "sh");
   const [find = "", , revert = "", , restore = "", copy = ""] = blocks;
   assert.equal(blocks.length, 6);
   const type = async (block: string): Promise<string> => {

@@ -19,8 +19,7 @@ const read = (path: string): string => readFileSync(join(REPOSITORY, path), "utf
 /** By heading. The page's opening has the name "". */
 const SECTIONS = new Map(
   `\n${read("docs/guides/runbooks.md")}`
-    // revert.slow.test.ts plays the last runbook, which has no alert.
-    .replace(/^## Keys were deleted by mistake.*/msu, "")
+
     .split(/^### /mu)
     .map((text) => [text.slice(0, text.indexOf("\n")), text]),
 );

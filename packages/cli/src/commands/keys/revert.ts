@@ -188,7 +188,7 @@ class RevertRun {
       why: "nothing was changed; an archive or a backup may still have these keys",
       try: [
         "quorate status   (shows how far the history reaches)",
-        'the runbook "Keys were deleted by mistake" in docs/guides/runbooks.md',
+        "see docs/guides/undo.md#if-the-history-is-compacted",
       ],
     });
   }
