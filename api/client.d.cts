@@ -2103,7 +2103,6 @@ declare const WAITING_STATUS: Structure<{
   reservation: Field<Reservation | null>;
   needsOperator: Optional<boolean>;
   isSealed: Optional<true>;
-  acceptsUnrecorded: Optional<true>;
   memoryLimitBytes: Optional<number>;
 }>;
 type WaitingReason = "init" | "quorum" | "admission";

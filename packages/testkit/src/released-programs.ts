@@ -31,15 +31,16 @@ const RELEASE_COMMITS = {
   "1302743b": "1302743b3a6652910e063e23678f27e3ea730e7a",
   "02b74c1be": "02b74c1be39228a5f5a2bbe9c3370db99968aa67",
   "2fecefa72": "2fecefa72f531138a0cbdc098a8d1cc48d75c959",
+  "75fef5c23": "75fef5c235d3620eeab145d57a3f44b6d121dc0c",
 } as const;
 
 export type Release = keyof typeof RELEASE_COMMITS;
 
-/** Version 0.8, the oldest release that the current code talks to. */
-export const PREVIOUS_RELEASE: Release = "2fecefa72";
+/** Version 0.9, the oldest release that the current code talks to. */
+export const PREVIOUS_RELEASE: Release = "75fef5c23";
 
 /** The last release that the current code refuses. */
-export const UNSUPPORTED_RELEASE: Release = "02b74c1be";
+export const UNSUPPORTED_RELEASE: Release = "2fecefa72";
 
 /** Every release, oldest first. */
 export const RELEASES = Object.keys(RELEASE_COMMITS) as readonly Release[];

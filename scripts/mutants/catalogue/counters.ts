@@ -23,14 +23,6 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
   },
   {
     rule: "store",
-    name: "increment-enters-a-held-log",
-    file: "packages/node/src/service/writes/write-requests.ts",
-    find: 'isTooNew ? { code: "notUpgraded" } : null',
-    replace: "null",
-    test: "packages/node/test/service/batched-transactions.test.ts",
-  },
-  {
-    rule: "store",
     name: "raise-ends-the-history-of-keys",
     file: `${KV}/raise-revision.ts`,
     find: "versions.keyCount === 0 && ",

@@ -70,13 +70,6 @@ testWithRelease(
       ),
     );
 
-    await eventually("a refusal that names the held format", async () => {
-      // If a retry is in flight at the timeout, the command can only call the outcome unknown.
-      const { code, stderr } = await site.run("incr", `${PREFIX}count`, "--timeout", "2s");
-      assert.notEqual(code, 0);
-      return /not enabled yet/u.exec(stderr);
-    });
-
     // The old version must be able to read everything that the new version stores and issues.
     const later = await site.addUser("later");
     const lease = await client.grantLease(600_000);

@@ -138,9 +138,7 @@ export function callFailureError(reply: Uint8Array | null): RequestError | null 
   const failure = reply === null ? null : readReplyFailure(reply);
   if (failure === null) return null;
   const { cause, message } = failure;
-  return cause === "notUpgraded"
-    ? new RequestError(cause, "notApplied", { message })
-    : new RequestError("invalid", "notApplied", { message, reason: cause });
+  return new RequestError("invalid", "notApplied", { message, reason: cause });
 }
 
 export function historyChangedError(why: string, outcome: Outcome = "notApplied"): RequestError {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
-import { RequestError, raiseRevision } from "@quorate/client/lib";
+import { RequestError } from "@quorate/client/lib";
 import { clientHello } from "@quorate/wire";
 import { Dialer } from "@quorate/wire/net";
 import { SeededRandom } from "@quorate/wire/random";
@@ -82,14 +82,6 @@ for (let seed = 1; seed <= SEEDS; seed++) {
     await site.checkAcknowledgedWrites();
   });
 }
-
-test("increments and raising the revision are refused by a held cluster, and work after the finish", async (t) => {
-  const { site } = await heldCluster(t);
-  assert.match(await refusalOf(site, (client) => client.increment("n")), /^notUpgraded/u);
-  assert.match(await refusalOf(site, (client) => raiseRevision(client, 9)), /^notUpgraded/u);
-  await site.requestWithRetries((client) => client.finishUpgrade());
-  assert.equal(await site.requestWithRetries((client) => client.increment("n")), 1);
-});
 
 test("without hold-upgrades, a cluster restored from an older-format backup upgrades to the newest data format", async (t) => {
   const three = threeHosts(t);

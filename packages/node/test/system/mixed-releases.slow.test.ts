@@ -98,7 +98,7 @@ testWithRelease(
     const majority = cluster.nodes.slice(0, 2);
     for (const node of majority) found(node, quorated);
     await cluster.client.put("a", "1", WAIT);
-    assert.equal((await cluster.currentLeaderStatus())?.format, formatNumberOfLevel(1));
+    assert.equal((await cluster.currentLeaderStatus())?.format, PREVIOUS);
     for (const program of [QUORATED, quorated, QUORATED]) {
       await Promise.all(majority.map((node) => node.terminate("SIGTERM")));
       for (const node of majority) node.launch({ program });
@@ -121,7 +121,7 @@ testWithRelease(
     const [today, old] = [cluster.node("n1"), cluster.node("n2")];
     found(today);
     found(old, quorated);
-    const refusal = /n2 runs version 0\.7\.0.*upgrade every node to 0\.8 first, or stop all nodes/u;
+    const refusal = /n2 runs version 0\.8\.0.*upgrade every node to 0\.9 first, or stop all nodes/u;
     await Promise.all([waitForLine(today, refusal), waitForLine(old, refusal)]);
     assert.equal((await cluster.waitForStatus(today)).lastLogIndex, 0);
     await using client = new QuorateClient({ endpoints: [old.address], timeoutMs: 1000 });

@@ -22,7 +22,7 @@ export interface RequestLimits {
   /** The most operations in one transaction, including nested ones. */
   readonly operations: number;
   readonly leaseTtlMs: number;
-  /** Whether transactions may have increments, which neither etcd nor release 0.8 knows. */
+  /** Whether transactions may have increments, which etcd does not know. */
   readonly allowsIncrements?: boolean;
 }
 

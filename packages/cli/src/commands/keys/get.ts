@@ -4,7 +4,6 @@ import {
   type LeaseId,
   type ListResult,
   type QuorateClient,
-  RequestError,
   type SelectOptions,
   type StoredRecord,
 } from "@quorate/client/lib";
@@ -146,17 +145,9 @@ async function readKeyWithLease(
   if (found === null || found.lease !== undefined) return result;
   const done = new AbortController();
   const options = { consistency: "stale", revision, keysOnly: true, signal: done.signal } as const;
-  // Any node can answer for a fixed revision. Without an endpoint, the client would retry
-  // `notUpgraded` until its timeout.
-  const askNode = async (endpoint: string): Promise<LeaseId | null> => {
-    try {
-      return (await client.list(key, { ...options, endpoint })).kvs[0]?.lease ?? null;
-    } catch (error) {
-      // A cluster without range reads has no leases either.
-      if (error instanceof RequestError && error.code === "notUpgraded") return null;
-      throw error;
-    }
-  };
+  // Any node can answer for a fixed revision.
+  const askNode = async (endpoint: string): Promise<LeaseId | null> =>
+    (await client.list(key, { ...options, endpoint })).kvs[0]?.lease ?? null;
   try {
     const lease = await Promise.any(client.endpoints.map(askNode));
     return { ...result, found: { ...found, lease } };

@@ -13,8 +13,8 @@ export type BoundHandler = (
 export interface StateMachineCode {
   /** Encoded by `packData`. */
   readonly initialState: Uint8Array;
-  /** Commands may write only keys that begin with one of these. The library of 0.8 lacks it. */
-  readonly keyPrefixes?: readonly string[];
+  /** Commands may write only keys that begin with one of these. */
+  readonly keyPrefixes: readonly string[];
   /** The library's typed client on top of these functions, for `testStateMachine`. */
   createClient?(transport: {
     apply(call: Uint8Array): Promise<Uint8Array>;
@@ -22,8 +22,8 @@ export interface StateMachineCode {
   }): unknown;
   /** Whether the instance's own state comes from calls that were logged before the move to effects. */
   hasAppliedCalls(): boolean;
-  /** Whether the command was declared with `allowWhenFull`. The library of 0.6 lacks it. */
-  isAllowedWhenFull?(name: string): boolean;
+  /** Whether the command was declared with `allowWhenFull`. */
+  isAllowedWhenFull(name: string): boolean;
   /**
    * Validates a call, and returns what `invoke` returns. If either step throws, it returns the reply
    * that says why.
