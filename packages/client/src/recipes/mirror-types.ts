@@ -96,8 +96,9 @@ export interface MirrorChangeStream<Value>
  * A local copy of a set of keys, with synchronous reads. It always equals the store at
  * {@link revision}, so reads with no `await` between them see all of a transaction or none of it.
  * It follows the store through failovers, restarts, compactions and restores until it is closed.
- * All readers get the same values, so these are read-only. The one exception to equality is a value
- * that the option `onInvalid` keeps.
+ * The one exception to equality is a value that the option `onInvalid` keeps. All readers get the
+ * same values, so these are read-only: `structuredClone` one to edit it. Bytes are copied at each
+ * access, so read them into a variable before a loop.
  */
 export interface Mirror<Value = StoredRecord> extends AsyncDisposable {
   /**

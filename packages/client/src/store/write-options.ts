@@ -6,7 +6,8 @@ import type { StoredRecord } from "../values/stored-record.ts";
 export interface PutOptions extends WriteOptions, PutChoices {
   /**
    * The cluster deletes the key this many ms from now, unless it is overwritten first. At least
-   * 2,000. Default: it stays until it is deleted.
+   * 2,000. Default: it stays until it is deleted. To change only the TTL, put an empty value with
+   * `ignoreValue`.
    */
   readonly ttlMs?: number | null;
 }
