@@ -19,8 +19,7 @@ import { LEGACY_LIMITS, UNCHARGED_FULL_SCANS } from "./transaction/transaction-l
 
 /*
  * CPU costs, in work units. One unit is about 50 ns (see ports/work.ts). `WORK_PER_STEP` is the
- * fixed cost of each condition or operation in a transaction. If you change it or
- * `WORK_PER_SCANNED_KEY`, update docs/reference/store.md.
+ * fixed cost of each condition or operation in a transaction.
  */
 const WORK_PER_STEP = 100;
 /**
@@ -45,6 +44,10 @@ const ALL_KEYS: KeyRange = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) }
  * uses the estimate to decide whether a write is too expensive. The estimate is not part of the
  * replicated state. It omits one-time costs whose results are cached: the first scan of a deleted
  * key, and the first walk through a key's history.
+ *
+ * It misses keys that the entries just ahead create and delete, so thousands of conditions over those
+ * can take seconds. A retry rebuilds its reply at the original revision, so it can exceed the limit
+ * although the first attempt did not. Its outcome is then `unknown`.
  */
 export class WorkEstimate {
   readonly #state: KvState;
