@@ -22,8 +22,6 @@ const NOT_RUN = new Set([
   "Empty a data directory",
   "Appendix: without auto-join",
   "Upgrade the archiver",
-  "Before the first restart",
-  "Plaintext daemons",
 ]);
 
 /** Simulates a reader of the guide, who runs each of its command blocks once. */
