@@ -14,19 +14,33 @@ import { withFileErrors } from "../shell/file-failure.ts";
 import { decodeVariables } from "../transfer/env-file.ts";
 
 const CA_VARIABLE = "NODE_EXTRA_CA_CERTS";
+const KNOWN_VARIABLES = ["TARGET", "RETENTION", "HTTP_LISTEN", "SSE"].map(
+  (end) => `ARCHIVE_${end}`,
+);
+
+/** If the file sets a variable on the left, it removes those on the right from the environment. */
+const RIVALS: readonly (readonly [inFile: RegExp, inEnvironment: RegExp])[] = [
+  [/^AWS_ENDPOINT_URL$/u, /^AWS_ENDPOINT_URL_/u],
+  [/^AWS_DEFAULT_REGION$/u, /^AWS_REGION$/u],
+  [
+    /^AWS_(?:ACCESS_KEY_ID|PROFILE|SHARED_CREDENTIALS_FILE|ROLE_ARN|CONTAINER_CREDENTIALS_\w+)$/u,
+    /^AWS_(?:ACCESS_KEY_ID|SECRET_ACCESS_KEY|SESSION_TOKEN|PROFILE)$/u,
+  ],
+];
 
 /**
  * Copies the file's variables over those of `environment`, and returns the archive's location.
  * `environment` is changed in place, because Amazon's SDK reads only `process.env`.
- * @param wantedNames Other variables are left out.
+ * @param wantedNames What a reader takes. The archiver takes all, and so refuses unknown ones.
  * @throws CommandError
  */
 export function loadArchiverEnv(
   path: string,
   environment: Environment,
-  wantedNames: RegExp = /./u,
+  wantedNames?: RegExp,
 ): string {
   const variables = readVariables(path);
+  if (wantedNames === undefined) refuseUnknownVariables(Object.keys(variables), path);
   const target = environmentValue({ ...environment, ...variables }, "ARCHIVE_TARGET", String);
   if (target === null) {
     throw new CommandError("usage", `${path} does not set ARCHIVE_TARGET`, {
@@ -35,11 +49,35 @@ export function loadArchiverEnv(
   }
   const authorities = environmentValue(variables, CA_VARIABLE, String);
   if (authorities !== null && authorities !== environment[CA_VARIABLE]) trust(authorities);
-  // A session token is valid only with the keys that it came with.
-  if ("AWS_ACCESS_KEY_ID" in variables) variables["AWS_SESSION_TOKEN"] ??= "";
-  const wanted = Object.entries(variables).filter(([name]) => wantedNames.test(name));
+  const wanted = Object.entries(variables).filter(([name]) => wantedNames?.test(name) ?? true);
+  for (const name of Object.keys(environment)) {
+    if (wanted.some((variable) => displaces(variable, name))) {
+      Reflect.deleteProperty(environment, name);
+    }
+  }
   Object.assign(environment, Object.fromEntries(wanted));
   return target;
+}
+
+/** Whether a variable of the file would otherwise lose to `rival`, or be mixed with it. */
+function displaces([name, value]: readonly [string, string], rival: string): boolean {
+  if (/_proxy$/iu.test(name)) return name.toLowerCase() === rival.toLowerCase();
+  return value !== "" && RIVALS.some(([own, other]) => own.test(name) && other.test(rival));
+}
+
+/**
+ * A misspelt retention would let the archive expire early.
+ * @throws CommandError `usage`
+ */
+export function refuseUnknownVariables(names: readonly string[], place: string): void {
+  const unknown = names.find(
+    (name) => /^archiver?_/iu.test(name) && !KNOWN_VARIABLES.includes(name),
+  );
+  if (unknown === undefined) return;
+  throw new CommandError("usage", `${unknown} in ${place} is not a variable of the archiver`, {
+    why: [`it knows ${KNOWN_VARIABLES.join(", ")}`],
+    try: ["correct its name, or remove it"],
+  });
 }
 
 function readText(path: string): string {

@@ -1,6 +1,8 @@
 /** The keys that sign requests to a bucket, and their renewal. */
 
 export interface S3Keys {
+  /** Where they came from, for messages. */
+  readonly source: string;
   readonly accessKeyId: string;
   readonly secretAccessKey: string;
   readonly sessionToken?: string | undefined;
@@ -8,7 +10,7 @@ export interface S3Keys {
 }
 
 export interface S3Credentials {
-  /** Where the keys come from, for messages. */
+  /** Where the first keys came from. */
   readonly source: string;
   /** The keys for one request. Rejects if they have expired and the source gives no new ones. */
   current(): Promise<S3Keys>;
@@ -16,12 +18,9 @@ export interface S3Credentials {
   discard(keys: S3Keys): boolean;
 }
 
-export function credentialsFromVariables(keys: S3Keys): S3Credentials {
-  return {
-    source: "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
-    current: () => Promise.resolve(keys),
-    discard: () => false,
-  };
+export function credentialsFromVariables(keys: Omit<S3Keys, "source">): S3Credentials {
+  const source = "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY";
+  return { source, current: () => Promise.resolve({ ...keys, source }), discard: () => false };
 }
 
 /**
@@ -36,8 +35,8 @@ export class RenewedCredentials implements S3Credentials {
   #renewAtMs: number;
   #renewal: Promise<S3Keys> | null = null;
 
-  constructor(source: string, firstKeys: S3Keys, fetch: () => Promise<S3Keys>) {
-    this.source = source;
+  constructor(firstKeys: S3Keys, fetch: () => Promise<S3Keys>) {
+    this.source = firstKeys.source;
     this.#fetch = fetch;
     this.#keys = firstKeys;
     this.#renewAtMs = halfwayToExpiryMs(firstKeys);

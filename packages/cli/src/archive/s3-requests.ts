@@ -146,7 +146,7 @@ export class S3Requests {
     if (status === 403) credentials.discard(keys);
     const hasExpired = EXPIRED_CODES.has(elementText(body.toString("utf8", 0, 4096), "Code") ?? "");
     if (hasExpired && credentials.discard(keys) && !hasNewKeys) return this.#attempt(request, true);
-    return this.#replyError(request, reply);
+    return this.#replyError(request, reply, keys);
   }
 
   async #exchange(
@@ -178,7 +178,7 @@ export class S3Requests {
   }
 
   #sign(request: S3Request, keys: S3Keys, atMs: number): Promise<{ url: URL; headers: Headers }> {
-    const { bucketUrl, prefix, region } = this.#settings;
+    const { bucketUrl, prefix, region, encryptionHeaders } = this.#settings;
     const { method, name, query = {}, body } = request;
     const key = "list-type" in query ? "" : (prefix + name).split("/").map(awsUriEncode).join("/");
     const search = Object.entries(query).map(([field, value]) => `${field}=${awsUriEncode(value)}`);
@@ -195,6 +195,7 @@ export class S3Requests {
       datetime: new Date(atMs).toISOString().replaceAll(/[:-]|\.\d+/gu, ""),
       headers: {
         ...request.headers,
+        ...(createsObject(request) ? encryptionHeaders : {}),
         // Supply the body's hash, because the signing library otherwise leaves the body unsigned.
         "x-amz-content-sha256": hashBody("sha256").digest("hex"),
         // A bucket with Object Lock requires Content-MD5 on uploads.
@@ -219,7 +220,7 @@ export class S3Requests {
     );
   }
 
-  #replyError(request: S3Request, reply: HttpReply): TargetError {
+  #replyError(request: S3Request, reply: HttpReply, { source }: S3Keys): TargetError {
     const { status, body } = reply;
     if (status === PROXY_AUTHENTICATION_REQUIRED) return this.#proxyError(request, status);
     const xml = body.toString("utf8", 0, 4096);
@@ -245,9 +246,12 @@ export class S3Requests {
     }
     why.push(
       status === 403 || EXPIRED_CODES.has(code)
-        ? `check the credentials from ${this.#settings.credentials.source}, and their permissions on the bucket`
+        ? `check the credentials from ${source}, and their permissions on the bucket`
         : "check that the bucket exists, and the AWS_* variables",
     );
+    if (code === "AccessDenied" && createsObject(request)) {
+      why.push("if the bucket's policy demands encryption, ARCHIVE_SSE must match it");
+    }
     return new TargetError("denied", this.#failureMessage(request), { why });
   }
 
@@ -255,6 +259,11 @@ export class S3Requests {
     const action = { GET: "read", PUT: "written", POST: "written", DELETE: "deleted" }[method];
     return `${this.location}/${name} cannot be ${action}`;
   }
+}
+
+/** S3 refuses the headers for encryption on any other request, also on a part of an upload. */
+function createsObject({ method, query }: S3Request): boolean {
+  return query === undefined ? method === "PUT" : "uploads" in query;
 }
 
 function isSuccess(request: S3Request, { status, body }: HttpReply): boolean {

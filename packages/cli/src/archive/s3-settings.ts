@@ -16,6 +16,7 @@ export interface S3Settings extends S3Location {
   readonly proxy: URL | null;
   readonly region: string;
   readonly credentials: S3Credentials;
+  readonly encryptionHeaders: Readonly<Record<string, string>>;
 }
 
 /** @throws CommandError `usage` unless the text is `s3://BUCKET` or `s3://BUCKET/PREFIX`. */
@@ -32,40 +33,69 @@ function parseS3Location(text: string): S3Location {
   return { bucket, prefix: parts.map((part) => `${part}/`).join("") };
 }
 
-/** Reads the settings from the `AWS_*` environment variables. Without keys there, `credentials` is null. */
-export function readS3Settings(
+/**
+ * Reads the settings from the variables. Without keys there, Amazon's SDK finds the credentials,
+ * and its profile may give the region and the server. Keys in variables never go to that server.
+ * @throws CommandError `usage`, or `denied` if there are no credentials.
+ */
+export async function readS3Settings(
   archiveUrl: string,
   environment: Environment,
-): Omit<S3Settings, "credentials"> & { readonly credentials: S3Credentials | null } {
+): Promise<S3Settings> {
   const location = parseS3Location(archiveUrl);
-  const readVariable = (variable: string, parse = parseSecret): string | null =>
-    environmentValue(environment, variable, parse);
-  const region =
-    readVariable("AWS_REGION", parseRegion) ??
-    readVariable("AWS_DEFAULT_REGION", parseRegion) ??
-    "us-east-1";
-  const endpoint =
-    readVariable("AWS_ENDPOINT_URL_S3", parseEndpoint) ??
-    readVariable("AWS_ENDPOINT_URL", parseEndpoint);
-  const accessKeyId = readVariable("AWS_ACCESS_KEY_ID");
-  const secretAccessKey = readVariable("AWS_SECRET_ACCESS_KEY");
-  const sessionToken = readVariable("AWS_SESSION_TOKEN") ?? undefined;
-  if ((accessKeyId === null) !== (secretAccessKey === null)) {
+  const encryptionHeaders = environmentValue(environment, "ARCHIVE_SSE", parseEncryption) ?? {};
+  const keys = readKeys(environment);
+  if (keys !== null) {
+    const server = readServer(location, environment, {});
+    return { ...location, ...server, encryptionHeaders, credentials: keys };
+  }
+  const { findCredentials, loadProfile } = await import("./credential-sources.ts");
+  const server = readServer(location, environment, await loadProfile(environment));
+  const credentials = await findCredentials(server.region, environment);
+  return { ...location, ...server, encryptionHeaders, credentials };
+}
+
+function readKeys(environment: Environment): S3Credentials | null {
+  const accessKeyId = environmentValue(environment, "AWS_ACCESS_KEY_ID", parseSecret);
+  const secretAccessKey = environmentValue(environment, "AWS_SECRET_ACCESS_KEY", parseSecret);
+  const sessionToken = environmentValue(environment, "AWS_SESSION_TOKEN", parseSecret) ?? undefined;
+  if (accessKeyId === null && secretAccessKey === null) return null;
+  if (accessKeyId === null || secretAccessKey === null) {
     throw new CommandError("usage", "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY go together", {
       try: ["set both, or neither for a profile or a role"],
     });
   }
-  const bucketUrl =
-    endpoint === null ? amazonUrl(location.bucket, region) : `${endpoint}/${location.bucket}`;
+  return credentialsFromVariables({ accessKeyId, secretAccessKey, sessionToken });
+}
+
+function readServer(
+  { bucket }: S3Location,
+  environment: Environment,
+  profile: Environment,
+): Pick<S3Settings, "region" | "bucketUrl" | "proxy"> {
+  const region =
+    environmentValue(environment, "AWS_REGION", parseRegion) ??
+    environmentValue(environment, "AWS_DEFAULT_REGION", parseRegion) ??
+    parseRegion(profile["region"] ?? "us-east-1");
+  const profileEndpoint = profile["s3.endpoint_url"] ?? profile["endpoint_url"];
+  const endpoint =
+    environmentValue(environment, "AWS_ENDPOINT_URL_S3", parseEndpoint) ??
+    environmentValue(environment, "AWS_ENDPOINT_URL", parseEndpoint) ??
+    (profileEndpoint === undefined
+      ? null
+      : parseEndpoint(profileEndpoint, "the profile's endpoint_url"));
+  const bucketUrl = endpoint === null ? amazonUrl(bucket, region) : `${endpoint}/${bucket}`;
+  return { region, bucketUrl, proxy: proxyFor(new URL(bucketUrl), environment) };
+}
+
+function parseEncryption(text: string): Record<string, string> {
+  const [, algorithm, key] = /^(AES256$|aws:kms(?::dsse)?)(?:,([!-~]+))?$/u.exec(text) ?? [];
+  if (algorithm === undefined) {
+    throw new CommandError("usage", "it must be AES256, aws:kms or aws:kms,KEY");
+  }
   return {
-    ...location,
-    region,
-    bucketUrl,
-    proxy: proxyFor(new URL(bucketUrl), environment),
-    credentials:
-      accessKeyId === null || secretAccessKey === null
-        ? null
-        : credentialsFromVariables({ accessKeyId, secretAccessKey, sessionToken }),
+    "x-amz-server-side-encryption": algorithm,
+    ...(key === undefined ? {} : { "x-amz-server-side-encryption-aws-kms-key-id": key }),
   };
 }
 
@@ -86,11 +116,14 @@ function parseRegion(text: string): string {
   throw new CommandError("usage", `"${text}" is not a region, such as eu-west-1`);
 }
 
-function parseEndpoint(text: string): string {
+function parseEndpoint(text: string, subject = "it"): string {
   const url = URL.parse(text);
   if (url !== null && /^https?:$/u.test(url.protocol) && url.href === url.origin + url.pathname) {
     return url.href.replace(/\/+$/u, "");
   }
   // The error does not repeat the text, which may contain a password.
-  throw new CommandError("usage", "it must be a plain URL, such as https://s3.example:9000");
+  throw new CommandError(
+    "usage",
+    `${subject} must be a plain URL, such as https://s3.example:9000`,
+  );
 }

@@ -74,13 +74,29 @@ test("archiver.env: a restore takes only the bucket's variables, and a directory
   assert.equal(await findArchive(folder, {}), folder);
 });
 
-test("archiver.env: its keys are not mixed with the environment's session token", (t) => {
-  const tokenWith = (lines: string): string => {
-    const environment = { AWS_SESSION_TOKEN: "mine" };
+test("archiver.env: what it sets is neither beaten by the shell's synonyms, nor mixed with them", (t) => {
+  const keys = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"];
+  const others = ["AWS_PROFILE", "AWS_REGION", "AWS_ENDPOINT_URL_S3", "https_proxy"];
+  const displacedBy = (lines: string): string[] => {
+    const environment = Object.fromEntries([...keys, ...others].map((name) => [name, "shell"]));
     loadArchiverEnv(fileWith(t, `ARCHIVE_TARGET=s3://b/kv\n${lines}`), environment);
-    return environment.AWS_SESSION_TOKEN;
+    return [...keys, ...others].filter((name) => environment[name] !== "shell");
   };
-  assert.equal(tokenWith("AWS_ACCESS_KEY_ID=id"), "");
-  assert.equal(tokenWith("AWS_ACCESS_KEY_ID=id\nAWS_SESSION_TOKEN=its"), "its");
-  assert.equal(tokenWith(""), "mine");
+  for (const line of ["AWS_ACCESS_KEY_ID=id", "AWS_PROFILE=p", "AWS_ROLE_ARN=arn"]) {
+    assert.deepEqual(displacedBy(line), [...keys, "AWS_PROFILE"]);
+  }
+  assert.deepEqual(displacedBy("AWS_DEFAULT_REGION=r"), ["AWS_REGION"]);
+  assert.deepEqual(displacedBy("AWS_ENDPOINT_URL=http://a"), ["AWS_ENDPOINT_URL_S3"]);
+  assert.deepEqual(displacedBy("HTTPS_PROXY="), ["https_proxy"]);
+  assert.deepEqual(displacedBy("AWS_ROLE_ARN=\nAWS_CONFIG_FILE=/config"), []);
+});
+
+test("archiver.env: an unknown name of the archiver stops it, but not a restore", async (t) => {
+  for (const name of ["ARCHIVE_RETENTION_DAYS", "ARCHIVER_RETENTION", "archive_retention"]) {
+    const path = fileWith(t, `ARCHIVE_TARGET=s3://b/kv\n${name}=90d\n`);
+    assert.throws(() => loadArchiverEnv(path, {}), { message: new RegExp(`^${name} in `, "u") });
+    assert.equal(await findArchive(path, {}), "s3://b/kv");
+  }
+  const known = "ARCHIVE_TARGET=/a\nARCHIVE_RETENTION=1d\nARCHIVE_SSE=AES256\nARCHIVED=1\n";
+  assert.equal(loadArchiverEnv(fileWith(t, known), {}), "/a");
 });

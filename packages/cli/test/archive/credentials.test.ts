@@ -1,9 +1,7 @@
 /** Amazon's SDK against token services on loopback. */
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
-import { open } from "node:fs/promises";
 import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
@@ -15,6 +13,7 @@ import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { findCredentials } from "../../src/archive/credential-sources.ts";
 import { openTarget } from "../../src/archive/open-target.ts";
 import { RenewedCredentials, type S3Keys } from "../../src/archive/s3-credentials.ts";
+import { readS3Settings } from "../../src/archive/s3-settings.ts";
 import type { CommandError } from "../../src/shell/errors.ts";
 
 type Reply = readonly [status: number, body: string] | null;
@@ -76,8 +75,8 @@ async function setVariables(t: TestContext, variables: Variables): Promise<void>
   Object.assign(process.env, machine, variables);
 }
 
-async function keyId(timing = { idleTimeoutMs: 60_000, deadlineMs: 60_000 }): Promise<string> {
-  const credentials = await findCredentials("eu-west-1", process.env, timing);
+async function keyId(deadlineMs = 60_000): Promise<string> {
+  const credentials = await findCredentials("eu-west-1", process.env, deadlineMs);
   return (await credentials.current()).accessKeyId;
 }
 
@@ -104,8 +103,6 @@ const TOKEN_SOURCES: Record<string, (t: TestContext) => Variables> = {
 };
 
 for (const [name, variablesOf] of Object.entries(TOKEN_SOURCES)) {
-  const source = name.replace(/ with .*/u, "");
-
   test(`credentials: ${name} obeys the proxy and NO_PROXY`, async (t) => {
     await setVariables(t, {
       ...variablesOf(t),
@@ -117,15 +114,74 @@ for (const [name, variablesOf] of Object.entries(TOKEN_SOURCES)) {
     assert.equal(await keyId(), "DIRECT");
   });
 
-  test(`credentials: ${name} is named if the token service refuses or hangs`, async (t) => {
+  test(`credentials: ${name} fails if the token service refuses or hangs`, async (t) => {
     let reply: Reply = REFUSAL;
     await setVariables(t, { ...variablesOf(t), AWS_ENDPOINT_URL_STS: await serve(t, () => reply) });
-    await assert.rejects(keyId(), saying(new RegExp(`^${source}.*AccessDenied`, "u")));
+    await assert.rejects(keyId(), saying(/no credentials.*AccessDenied/u));
     reply = null;
-    const hanging = keyId({ idleTimeoutMs: 20, deadlineMs: 60_000 });
-    await assert.rejects(hanging, saying(new RegExp(`^${source}.*made no progress`, "u")));
+    await assert.rejects(keyId(20), saying(/no reply came|made no progress/u));
   });
 }
+
+const NAMED_SOURCES: [string, (t: TestContext, issuer: string) => Variables][] = [
+  ['the profile "p" (AWS_PROFILE)', (t) => profile(t, `role_arn=${ROLE}\nsource_profile=base`)],
+  [
+    'the profile "default"',
+    (t) => ({
+      AWS_CONFIG_FILE: fileWith(
+        t,
+        `[default]\nrole_arn=${ROLE}\nweb_identity_token_file=${fileWith(t, "token")}\n`,
+      ),
+    }),
+  ],
+  [
+    "the web identity (AWS_ROLE_ARN)",
+    (t) => ({ AWS_ROLE_ARN: ROLE, AWS_WEB_IDENTITY_TOKEN_FILE: fileWith(t, "token") }),
+  ],
+  ["the container's role", (_, issuer) => ({ AWS_CONTAINER_CREDENTIALS_FULL_URI: issuer })],
+  ["the machine's role", () => ({})],
+];
+
+for (const [source, variablesOf] of NAMED_SOURCES) {
+  test(`credentials: the log and a refusal name ${source}`, async (t) => {
+    const issuer = await serve(t, (_, body) => issue("ISSUED", body));
+    await setVariables(t, {
+      ...variablesOf(t, issuer),
+      AWS_ENDPOINT_URL_STS: issuer,
+      AWS_ENDPOINT_URL_S3: await serve(t, () => REFUSAL),
+    });
+    const lines: string[] = [];
+    const log = (line: string): void => void lines.push(line);
+    const target = await openTarget("s3://bucket", { environment: process.env, log });
+    const pattern = new RegExp(`credentials from ${RegExp.escape(source)}`, "u");
+    assert.match(lines.join(), pattern);
+    await assert.rejects(target.get("a"), saying(pattern));
+  });
+}
+
+test("credentials: a profile gives the region and the server, but not to keys in variables", async (t) => {
+  const own =
+    "aws_access_key_id=id\naws_secret_access_key=s\nregion=eu-west-1\nendpoint_url=http://127.0.0.1:1";
+  const serverWith = async (variables: Variables): Promise<string> => {
+    Object.assign(process.env, variables);
+    const { region, bucketUrl } = await readS3Settings("s3://abc", process.env);
+    return `${region} ${bucketUrl}`;
+  };
+  await setVariables(t, {});
+  assert.equal(await serverWith(profile(t, own)), "eu-west-1 http://127.0.0.1:1/abc");
+  const services = "services=own\n[services own]\ns3=\n  endpoint_url=http://127.0.0.1:2";
+  assert.equal(
+    await serverWith(profile(t, `${own}\n${services}`)),
+    "eu-west-1 http://127.0.0.1:2/abc",
+  );
+  const variables = { AWS_REGION: "r", AWS_ENDPOINT_URL: "http://127.0.0.1:3" };
+  assert.equal(await serverWith(variables), "r http://127.0.0.1:3/abc");
+  const keys = { AWS_ACCESS_KEY_ID: "id", AWS_SECRET_ACCESS_KEY: "s" };
+  assert.equal(
+    await serverWith({ ...keys, AWS_REGION: "", AWS_ENDPOINT_URL: "" }),
+    "us-east-1 https://abc.s3.us-east-1.amazonaws.com",
+  );
+});
 
 test("credentials: empty variables and a default profile without keys leave the instance's role", async (t) => {
   const AWS_CONFIG_FILE = fileWith(
@@ -135,39 +191,18 @@ test("credentials: empty variables and a default profile without keys leave the 
   await setVariables(t, { AWS_CONFIG_FILE, AWS_PROFILE: "", AWS_ROLE_ARN: "" });
   assert.equal(await keyId(), "MACHINE");
   process.env["AWS_EC2_METADATA_DISABLED"] = "true";
-  await assert.rejects(keyId(), saying(/no credentials.*AWS_EC2_METADATA_DISABLED/u));
+  await assert.rejects(keyId(), saying(/no credentials.*machine's role gave none/u));
 });
 
 const BROKEN_SOURCES: [string, (t: TestContext) => Variables, RegExp][] = [
-  ["a missing profile", () => ({ AWS_PROFILE: "typo" }), /"typo" is missing/u],
-  ["an empty profile", (t) => profile(t, "region=x"), /"p" is missing, or has no/u],
+  ["a missing profile", () => ({ AWS_PROFILE: "typo" }), /"typo" \(AWS_PROFILE\) gave none/u],
+  ["an empty profile", (t) => profile(t, "region=x"), /"p" \(AWS_PROFILE\) gave none/u],
   ["a profile's missing base", (t) => profile(t, `role_arn=${ROLE}\nsource_profile=no`), /\[no\]/u],
   [
-    "a default profile whose process fails",
-    (t) => ({ AWS_CONFIG_FILE: fileWith(t, "[default]\ncredential_process=false\n") }),
-    /"default" gave no/u,
+    "a profile whose process fails",
+    (t) => profile(t, "credential_process=false"),
+    /process failed/u,
   ],
-  [
-    "a default profile with half of its keys",
-    (t) => ({
-      AWS_SHARED_CREDENTIALS_FILE: fileWith(t, "[a]\r\n\r\n[default]\r\naws_access_key_id = x\r\n"),
-    }),
-    /"default" is incomplete.*aws_access_key_id/u,
-  ],
-  [
-    "a default profile whose role has no source",
-    (t) => ({ AWS_CONFIG_FILE: fileWith(t, `[default]\nrole_arn=${ROLE}\n`) }),
-    /"default" is incomplete.*role_arn/u,
-  ],
-  [
-    "a default profile with its keys in capitals, which the SDK does not read",
-    (t) => ({
-      AWS_CONFIG_FILE: fileWith(t, "[default]\nAWS_ACCESS_KEY_ID=x\nAWS_SECRET_ACCESS_KEY=s\n"),
-    }),
-    /"default" is incomplete.*AWS_ACCESS_KEY_ID.*need aws_access_key_id/u,
-  ],
-  ["an unreadable file", (t) => ({ AWS_CONFIG_FILE: temporaryFolder(t) }), /cannot be read/u],
-  ["half a web identity", () => ({ AWS_ROLE_ARN: ROLE }), /go together/u],
   [
     "a missing token",
     (t) => ({ AWS_ROLE_ARN: ROLE, AWS_WEB_IDENTITY_TOKEN_FILE: join(temporaryFolder(t), "no") }),
@@ -182,25 +217,11 @@ for (const [name, variablesOf, pattern] of BROKEN_SOURCES) {
   });
 }
 
-test("credentials: a process that hangs is ended at the deadline", async (t) => {
-  const pipe = join(temporaryFolder(t), "pipe");
-  execFileSync("mkfifo", [pipe]);
-  await setVariables(t, profile(t, `credential_process=exec cat 3>${pipe}`));
-  t.mock.timers.enable({ apis: ["setTimeout"] });
-  const failure = assert.rejects(keyId(), saying(/did not reply/u));
-  // The pipe opens when the process has started, and closes when it has ended.
-  await using file = await open(pipe);
-  t.mock.timers.tick(60_000);
-  await failure;
-  await file.readFile();
-});
-
 test("credentials: a failure quotes neither a command line nor a broken reply", async (t) => {
-  const uri = await serve(t, () => [200, '{"SecretAccessKey":hidden}']);
-  await setVariables(t, { AWS_CONTAINER_CREDENTIALS_FULL_URI: uri });
-  await assert.rejects(keyId(), saying(/S3; its reply is not valid JSON$/u));
+  await setVariables(t, profile(t, "credential_process=echo hidden"));
+  await assert.rejects(keyId(), saying(/^(?!.*hidden).*invalid JSON/u));
   Object.assign(process.env, profile(t, "credential_process=echo locked >&2 && false hidden"));
-  await assert.rejects(keyId(), saying(/S3; its credential_process failed\. locked$/u));
+  await assert.rejects(keyId(), saying(/none: its credential_process failed\. locked$/u));
 });
 
 test("credentials: keys that the bucket calls expired are replaced once", async (t) => {
@@ -225,12 +246,13 @@ test("credentials: they are renewed before they expire, and outlast a failed ren
   let nowMs = 0;
   t.mock.method(Date, "now", () => nowMs);
   const keysNow = (): S3Keys => ({
+    source: "test",
     accessKeyId: `at ${nowMs}`,
     secretAccessKey: "s",
     expiration: new Date(nowMs + 1000),
   });
   let isDown = false;
-  const credentials = new RenewedCredentials("test", keysNow(), () =>
+  const credentials = new RenewedCredentials(keysNow(), () =>
     isDown ? Promise.reject(new Error("down")) : Promise.resolve(keysNow()),
   );
   const idAt = async (atMs: number): Promise<string> => {

@@ -56,6 +56,7 @@ async function scriptedTarget(
     signal = t.signal,
     failsFast = true,
     proxy = "",
+    encryption = "",
     onBytes = (_count: number): unknown => null,
   } = {},
 ): Promise<{ target: S3Target; requests: IncomingMessage[] }> {
@@ -73,26 +74,25 @@ async function scriptedTarget(
   t.after(() => setDefaultCACertificates(TRUSTED));
   const AWS_ENDPOINT_URL = `https://localhost:${await listen(t, server)}`;
   const variables = { ...KEYS, AWS_ENDPOINT_URL, AWS_SESSION_TOKEN: "token", HTTPS_PROXY: proxy };
-  const read = readS3Settings("s3://bucket/p", variables);
-  const settings = { ...read, credentials: read.credentials ?? assert.fail() };
+  const settings = await readS3Settings("s3://bucket/p", { ...variables, ARCHIVE_SSE: encryption });
   const timing = { idleTimeoutMs: idleMs, retryDelaysMs: [0, 0, 0, 0, 0] };
   return { target: new S3Target(settings, { signal, failsFast, timing }), requests };
 }
 
-test("S3: the bucket URL is derived from the region, the bucket name and the endpoint", () => {
-  const urlOf = (text: string, variables: Record<string, string>): string =>
-    readS3Settings(text, { ...KEYS, ...variables }).bucketUrl;
-  assert.equal(urlOf("s3://abc", {}), "https://abc.s3.us-east-1.amazonaws.com");
+test("S3: the bucket URL is derived from the region, the bucket name and the endpoint", async () => {
+  const urlOf = async (text: string, variables: Record<string, string>): Promise<string> =>
+    (await readS3Settings(text, { ...KEYS, ...variables })).bucketUrl;
+  assert.equal(await urlOf("s3://abc", {}), "https://abc.s3.us-east-1.amazonaws.com");
   assert.equal(
-    urlOf("s3://a.c/d/", { AWS_REGION: "eu-west-1", AWS_DEFAULT_REGION: "other" }),
+    await urlOf("s3://a.c/d/", { AWS_REGION: "eu-west-1", AWS_DEFAULT_REGION: "other" }),
     "https://s3.eu-west-1.amazonaws.com/a.c",
   );
   assert.equal(
-    urlOf("s3://abc", { AWS_REGION: "", AWS_DEFAULT_REGION: "cn-north-1" }),
+    await urlOf("s3://abc", { AWS_REGION: "", AWS_DEFAULT_REGION: "cn-north-1" }),
     "https://abc.s3.cn-north-1.amazonaws.com.cn",
   );
   assert.equal(
-    urlOf("s3://abc", {
+    await urlOf("s3://abc", {
       AWS_ENDPOINT_URL_S3: "http://a.example/s3/",
       AWS_ENDPOINT_URL: "http://b.example",
     }),
@@ -100,7 +100,7 @@ test("S3: the bucket URL is derived from the region, the bucket name and the end
   );
 });
 
-test("S3: invalid URLs and environment variables are rejected without printing secrets", () => {
+test("S3: invalid URLs and environment variables are rejected without printing secrets", async () => {
   const cases: [string, Record<string, string>][] = [
     ...["", "s3://", "gs://abc", "s3://abc/../d", "s3://id:hidden@abc"].map(
       (text): [string, typeof KEYS] => [text, KEYS],
@@ -108,13 +108,15 @@ test("S3: invalid URLs and environment variables are rejected without printing s
     ["s3://abc", { ...KEYS, HTTPS_PROXY: "socks5://id:hidden@a.example" }],
     ["s3://abc", { ...KEYS, HTTPS_PROXY: "http://id:hidden%@a.example" }],
     ["s3://abc", { AWS_ACCESS_KEY_ID: "id" }],
+    ["s3://abc", { ...KEYS, ARCHIVE_SSE: "true" }],
+    ["s3://abc", { ...KEYS, ARCHIVE_SSE: "AES256,key" }],
     ["s3://abc", { ...KEYS, AWS_SESSION_TOKEN: "hidden\nhidden" }],
     ["s3://abc", { ...KEYS, AWS_REGION: "a.example/" }],
     ["s3://abc", { ...KEYS, AWS_ENDPOINT_URL: "a.example:9000" }],
     ["s3://abc", { ...KEYS, AWS_ENDPOINT_URL: "https://id:hidden@a.example" }],
   ];
   for (const [text, variables] of cases) {
-    assert.throws(() => readS3Settings(text, variables), {
+    await assert.rejects(readS3Settings(text, variables), {
       code: "usage",
       message: /^(?!.*hidden)/su,
     });
@@ -130,6 +132,35 @@ test("S3: the request signature covers the body and the session token", async (t
     requests[0].headers.authorization ?? "",
     /x-amz-content-sha256;x-amz-date;x-amz-security-token/u,
   );
+});
+
+test("S3: the headers for encryption are signed, and sent only where an object is created", async (t) => {
+  const key = "arn:aws:kms:eu-west-1:123456789012:alias/backups";
+  const body =
+    "<InitiateMultipartUploadResult>a</InitiateMultipartUploadResult><CompleteMultipartUploadResult>a</CompleteMultipartUploadResult>";
+  const replies = [reply(412), reply(200, body)];
+  const { target, requests } = await scriptedTarget(t, replies, { encryption: `aws:kms,${key}` });
+  const file = join(temporaryFolder(t), "large");
+  writeFileSync(file, Buffer.alloc(8 * 1024 * 1024 + 1));
+  await target.create("a", BYTES);
+  await target.upload("b", file);
+  await target.get("a");
+  await target.delete("a");
+  const sent = requests.map(({ method, headers }) =>
+    [method, headers["x-amz-server-side-encryption"] ?? "-"].join(" "),
+  );
+  assert.deepEqual(sent, [
+    "PUT aws:kms",
+    "PUT aws:kms",
+    "POST aws:kms",
+    "PUT -",
+    "PUT -",
+    "POST -",
+    "GET -",
+    "DELETE -",
+  ]);
+  assert.equal(requests[2]?.headers["x-amz-server-side-encryption-aws-kms-key-id"], key);
+  assert.match(requests[2].headers.authorization ?? "", /encryption;.*encryption-aws-kms-key-id/u);
 });
 
 test("S3: only NoSuchKey is reported as missing, and only transient failures are retried", async (t) => {
@@ -306,7 +337,7 @@ test("S3: a plain HTTP request through a proxy carries the server's absolute URL
   assert.equal(String(await target.get("a")), `${AWS_ENDPOINT_URL}/bucket/a`);
 });
 
-test("NO_PROXY takes domains, ports, addresses and networks", () => {
+test("NO_PROXY takes domains, ports, addresses and networks", async () => {
   const cases = [
     ["s3.a.example", ["*", "b, A.example", ".a.example", "*.example", "a.example:443"], true],
     ["s3.a.example", ["", ",", "3.a.example", "a.example:80", "192.0.2.0/24"], false],
@@ -317,7 +348,7 @@ test("NO_PROXY takes domains, ports, addresses and networks", () => {
   for (const [host, lists, isDirect] of cases) {
     for (const NO_PROXY of lists) {
       const variables = { AWS_ENDPOINT_URL: `https://${host}`, https_proxy: "p.example", NO_PROXY };
-      const { proxy } = readS3Settings("s3://abc", { ...KEYS, ...variables });
+      const { proxy } = await readS3Settings("s3://abc", { ...KEYS, ...variables });
       assert.equal(proxy === null, isDirect, `${host} with ${NO_PROXY}`);
     }
   }
@@ -385,12 +416,12 @@ test("S3: a 403 that arrives during a large upload fails the upload", async (t) 
   await assert.rejects(target.put("a", Buffer.alloc(8_000_000)), { failure: "denied" });
 });
 
-test("S3: HTTPS_PROXY is rejected on a Node.js version that would ignore it", (t) => {
+test("S3: HTTPS_PROXY is rejected on a Node.js version that would ignore it", async (t) => {
   const { node } = process.versions;
   Object.defineProperty(process.versions, "node", { value: "24.4.1" });
   t.after(() => Object.defineProperty(process.versions, "node", { value: node }));
-  assert.throws(
-    () => readS3Settings("s3://abc", { ...KEYS, HTTPS_PROXY: "p.example" }),
+  await assert.rejects(
+    readS3Settings("s3://abc", { ...KEYS, HTTPS_PROXY: "p.example" }),
     /24\.5 or newer/u,
   );
 });

@@ -33,6 +33,10 @@ test("quorate archive: on a secure cluster, a user with the 'backup' role can ar
   const inMonths = await quorate.runApart([...archive, inHome("backup"), "--retention", "6M"]);
   assert.match(inMonths.stderr, /minutes or months/u);
 
+  const misspelt = quorate.spawn([...archive, inHome("backup")], { ARCHIVE_RETENTON: "90d" });
+  t.after(() => misspelt.kill("SIGKILL"));
+  assert.deepEqual(await once(misspelt, "close"), [2, null]);
+
   // As an archiver in another container left it, long ago.
   const abandoned = inHome("tmp/quorate-archive-scratch-0123456789abcdef-1-abcdef");
   mkdirSync(abandoned, { recursive: true });

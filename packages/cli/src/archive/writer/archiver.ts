@@ -3,11 +3,13 @@ import type { OriginId, ReadEntriesReply } from "@quorate/wire";
 import { lineageName } from "@quorate/wire/backup";
 
 import { isTargetFailure } from "../target.ts";
+import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import type { ArchiverPorts } from "./archiver-ports.ts";
 import { lastForkNumber } from "./lineage-listing.ts";
 import { type StopSignals, writeLineage } from "./lineage-writer.ts";
 import { hasSameApplication } from "./log-reader.ts";
+import { rememberedRetentionMs } from "./remembered-retention.ts";
 import { retry } from "./retry.ts";
 
 /**
@@ -33,24 +35,32 @@ const FATAL_AT_STARTUP: ReadonlySet<string> = new Set([
  * - The cluster has lost entries that were already archived. `origin` stays the same, so `fork`
  * increases.
  */
-export async function runArchiver(ports: ArchiverPorts, signals: StopSignals): Promise<never> {
+export async function runArchiver(
+  ports: Omit<ArchiverPorts, "retentionMs">,
+  chosenRetentionMs: number | null,
+  signals: StopSignals,
+): Promise<never> {
   const signal = signals.stop;
   let divergedLineage: { readonly origin: OriginId; readonly fork: number } | null = null;
   for (let isStartup = true; ; isStartup = false) {
     const [firstReply, origin] = await waitForOrigin(ports, isStartup, signal);
     const isFatal = (error: Error): boolean => isTargetFailure(error, "denied");
-    const lastStoredFork = await retry(ports, { what: "open the archive", signal, isFatal }, () =>
+    const opening = { what: "open the archive", signal, isFatal };
+    const lastStoredFork = await retry(ports, opening, () =>
       lastForkNumber(ports.target, firstReply.clusterId, origin),
     );
     const fork: number = Math.max(
       lastStoredFork,
       divergedLineage?.origin === origin ? divergedLineage.fork + 1 : 0,
     );
-    const lastReply = await writeLineage(
-      ports,
-      { firstReply, name: lineageName(origin, fork) },
-      signals,
-    );
+    const name = lineageName(origin, fork);
+    const retentionMs =
+      chosenRetentionMs ??
+      (await retry(ports, opening, () =>
+        rememberedRetentionMs(ports.target, firstReply.clusterId, name),
+      ));
+    logRetention(ports.log, retentionMs);
+    const lastReply = await writeLineage({ ...ports, retentionMs }, { firstReply, name }, signals);
     if (!hasSameApplication(lastReply, firstReply)) continue;
     divergedLineage = lastReply.origin === origin ? { origin, fork } : null;
     const why =
@@ -61,8 +71,17 @@ export async function runArchiver(ports: ArchiverPorts, signals: StopSignals): P
   }
 }
 
+function logRetention(log: ArchiverPorts["log"], retentionMs: number): void {
+  const days = retentionMs / 86_400_000;
+  if (retentionMs === Infinity) {
+    const remedy = "start the archiver once with --retention or ARCHIVE_RETENTION";
+    log("warning", `the archive does not record its retention, so nothing expires; ${remedy}`);
+  } else if (days > 1 && Number.isInteger(days)) log("info", `the retention is ${days} days`);
+  else log("info", `the retention is ${formatDuration(retentionMs)}`);
+}
+
 function waitForOrigin(
-  ports: ArchiverPorts,
+  ports: Omit<ArchiverPorts, "retentionMs">,
   isStartup: boolean,
   signal: AbortSignal,
 ): Promise<[ReadEntriesReply, OriginId]> {

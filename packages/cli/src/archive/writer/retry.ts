@@ -24,7 +24,7 @@ interface RetryOptions {
  * archive.
  */
 export async function retry<T>(
-  { clock, log, progress }: ArchiverPorts,
+  { clock, log, progress }: Pick<ArchiverPorts, "clock" | "log" | "progress">,
   { what, signal, pauseMaxMs = 2000, isFatal }: RetryOptions,
   attempt: () => Promise<T>,
 ): Promise<T> {

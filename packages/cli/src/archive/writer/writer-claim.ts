@@ -50,6 +50,8 @@ interface ClaimRecord {
   readonly isReleased: boolean;
   /** The state for the next archiver. */
   readonly notes: WriterState;
+  /** Null if unknown. It is outside `notes`, which an archiver of 0.9 would pass on outdated. */
+  readonly retentionMs?: number | null;
 }
 
 export class WriterClaim {
@@ -159,12 +161,13 @@ export class WriterClaim {
 
   #encodeNextRecord(isReleased: boolean): Buffer {
     this.#heartbeatCount += 1;
-    const { process } = this.#ports;
+    const { process, retentionMs } = this.#ports;
     const record: ClaimRecord = {
       process,
       beat: this.#heartbeatCount,
       isReleased,
       notes: this.writerState,
+      retentionMs: Number.isFinite(retentionMs) ? retentionMs : null,
     };
     return Buffer.from(`${JSON.stringify(record)}\n`);
   }
@@ -216,6 +219,17 @@ export async function listClaimGenerations(
     if (/^\d{16}$/u.test(name)) generations.push(Number(name));
   }
   return generations;
+}
+
+/** The retention of the folder's last archiver, or null if its claim does not say. */
+export async function readClaimedRetentionMs(
+  target: ArchiveTarget,
+  folder: string,
+): Promise<number | null> {
+  const generation = (await listClaimGenerations(target, folder)).at(-1) ?? 0;
+  const { retentionMs } =
+    parseClaim(await getIfExists(target, claimName(folder, generation))) ?? {};
+  return typeof retentionMs === "number" && retentionMs > 0 ? retentionMs : null;
 }
 
 /**

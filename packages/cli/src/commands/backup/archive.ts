@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { type Address, parseAddress } from "@quorate/wire/net";
 import { visibleText } from "@quorate/wire/text";
 
-import { loadArchiverEnv } from "../../archive/archiver-env.ts";
+import { loadArchiverEnv, refuseUnknownVariables } from "../../archive/archiver-env.ts";
 import { isArchiverEnv, isTargetUrl, openTarget } from "../../archive/open-target.ts";
 import {
   type ArchiverPorts,
@@ -18,7 +18,7 @@ import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { expandTilde } from "../../input/input-file.ts";
 import { observeProcess, pidNamespaceId, stateOfProcess } from "../../process/process-identity.ts";
-import { formatDuration, parseDuration } from "../../shell/durations.ts";
+import { parseDuration } from "../../shell/durations.ts";
 import { type Environment, environmentValue } from "../../shell/environment.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { sendRequest } from "../../target/request.ts";
@@ -28,7 +28,6 @@ interface ArchiveFlags {
   readonly httpListen?: Address | undefined;
 }
 
-const DEFAULT_RETENTION_MS = 7 * 86_400_000;
 const RETENTION_MIN_MS = 10_000;
 /** After Ctrl-C or SIGTERM, the archiver has this long to flush its buffered changes to the archive. */
 const STOP_GRACE_MS = 3000;
@@ -67,14 +66,14 @@ async function archive(
     environment,
     signal: abandon,
     failsFast: true,
+    log: (message) => log(context, "info", message),
   });
   const progress = initialProgress(performance.now());
   const metrics = (): string => metricsText(progress, performance.now());
   using _ = flags.httpListen === undefined ? null : await serveMetrics(flags.httpListen, metrics);
-  const archiverDeps: Omit<ArchiverPorts, "source"> = {
+  const archiverDeps: Omit<ArchiverPorts, "source" | "retentionMs"> = {
     target,
     progress,
-    retentionMs: flags.retention ?? DEFAULT_RETENTION_MS,
     log: (level, message) => log(context, level, message),
     clock: {
       nowMs: () => performance.now(),
@@ -82,11 +81,11 @@ async function archive(
     },
     ...processIdentityAndExitCheck(),
   };
-  archiverDeps.log("info", `the retention is ${formatRetention(archiverDeps.retentionMs)}`);
   try {
     await sendRequest(context, { isWrite: false }, (client) =>
       runArchiver(
         { ...archiverDeps, source: clusterSource(client, context.options.timeoutMs) },
+        flags.retention ?? null,
         { stop, abandon },
       ),
     );
@@ -137,11 +136,6 @@ function retentionArgument(text: string): number {
   });
 }
 
-function formatRetention(retentionMs: number): string {
-  const days = retentionMs / 86_400_000;
-  return days > 1 && Number.isInteger(days) ? `${days} days` : formatDuration(retentionMs);
-}
-
 function listenArgument(text: string): Address {
   const address = parseAddress(/^\d+$/u.test(text) ? `127.0.0.1:${text}` : text);
   if (address !== null && address.port > 0) return address;
@@ -150,23 +144,24 @@ function listenArgument(text: string): Address {
   });
 }
 
-/** The archive's location and the flags, of which a file may give those that the command line lacks. */
+/** The archive's location and the flags, of which variables may give those that the command line lacks. */
 function readArguments(
   target: string,
   flags: ArchiveFlags,
   environment: Environment,
 ): [string, ArchiveFlags] {
-  if (!isArchiverEnv(target)) {
-    // A unit that lets systemd read the file passes a comment on, and S3 would accept that prefix.
-    if (!isTargetUrl(target) || !/\s#|\p{Cc}/u.test(target)) return [target, flags];
+  // A unit that lets systemd read the file passes a comment on, and S3 would accept that prefix.
+  if (isTargetUrl(target) && /\s#|\p{Cc}/u.test(target)) {
     throw new CommandError("usage", "the archive's address has a comment or a line end in it", {
       try: ["give the comment its own line", "quorate archive FILE.env   (reads the file itself)"],
     });
   }
-  const location = loadArchiverEnv(target, environment);
+  const location = isArchiverEnv(target) ? loadArchiverEnv(target, environment) : target;
   const read = <T>(variable: string, parse: (text: string) => T): T | undefined =>
     environmentValue(environment, variable, parse) ?? undefined;
   const retention = flags.retention ?? read("ARCHIVE_RETENTION", retentionArgument);
+  // Other programs share the environment, so a name there is only refused if it may be the retention.
+  if (retention === undefined) refuseUnknownVariables(Object.keys(environment), "the environment");
   const httpListen = flags.httpListen ?? read("ARCHIVE_HTTP_LISTEN", listenArgument);
   return [location, { retention, httpListen }];
 }
@@ -181,7 +176,7 @@ export function addArchiveCommand({ program, runAction, processContext }: Comman
     .argument("<target>", "a directory, s3://BUCKET/PREFIX, or a .env file that names one")
     .option(
       "--retention <duration>",
-      "how far back it can restore (default: 7d)",
+      "how far back it can restore (default: as before, and 7d for a new archive)",
       retentionArgument,
     )
     .option(

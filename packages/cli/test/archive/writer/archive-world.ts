@@ -37,8 +37,8 @@ export class ArchiveWorld implements ArchiverEnvironment {
     this.retentionMs = retentionMs;
   }
 
-  start(host = "a"): SimArchiver {
-    const archiver = new SimArchiver(this, host);
+  start(host = "a", retentionMs: number | null = this.retentionMs): SimArchiver {
+    const archiver = new SimArchiver(this, host, retentionMs);
     this.archivers.push(archiver);
     return archiver;
   }

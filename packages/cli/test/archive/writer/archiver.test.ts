@@ -220,6 +220,41 @@ test("archiver: retention deletes only old backups, old segments and the archive
   assert.ok(world.names(/\.snap$/u).length <= 3 && world.names(/\.seg$/u).length <= 45);
 });
 
+test("archiver: a start without a retention takes the archive's last one, also after a restore", async () => {
+  const world = new ArchiveWorld("example");
+  const linesOfStart = async (retentionMs: number | null): Promise<string> => {
+    const archiver = world.start("a", retentionMs);
+    await world.write(3000);
+    archiver.isKilled = true;
+    return archiver.lines.join("\n");
+  };
+  assert.match(await linesOfStart(null), /the retention is 7 days/u);
+  await linesOfStart(90 * 86_400_000);
+  assert.match(await linesOfStart(null), /the retention is 90 days/u);
+  world.cluster.restore();
+  assert.match(await linesOfStart(null), /the retention is 90 days/u);
+  await linesOfStart(30 * 86_400_000);
+  assert.match(await linesOfStart(null), /the retention is 30 days/u);
+});
+
+test("archiver: a remembered retention is applied, and nothing expires under an unknown one", async () => {
+  for (const isRecorded of [true, false]) {
+    const [world, old] = await startArchiver(20_000);
+    old.isKilled = true;
+    const expired = world.cluster.revision;
+    for (const name of isRecorded ? [] : world.names(/\/writer\//u)) {
+      const claim = JSON.parse(String(world.objects.get(name))) as object;
+      world.objects.set(name, Buffer.from(JSON.stringify({ ...claim, retentionMs: undefined })));
+    }
+    const archiver = world.start("a", null);
+    await world.write(60_000, 500);
+    await assertCatchesUp(world);
+    assert.ifError(archiver.error);
+    assert.equal(world.restorable().has(expired), !isRecorded);
+    assert.equal(world.story.includes("nothing expires"), !isRecorded);
+  }
+});
+
 test("archiver: writes within the retention period stay restorable while older writes expire", async () => {
   const [world, archiver] = await startArchiver(20_000);
   const expired = world.cluster.revision;

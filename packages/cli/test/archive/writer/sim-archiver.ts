@@ -18,7 +18,6 @@ export interface ArchiverEnvironment {
   readonly random: SeededRandom;
   readonly archivers: readonly SimArchiver[];
   readonly objects: ReadonlyMap<string, Uint8Array>;
-  readonly retentionMs: number;
   readonly isTargetUp: boolean;
   /** The probability that a write to the target takes effect, and then reports a failure. */
   readonly lostReplies: number;
@@ -43,11 +42,11 @@ export class SimArchiver {
   #pausedUntilMs = 0;
   #file: Uint8Array | null = null;
 
-  constructor(world: ArchiverEnvironment, host: string) {
-    const { clock, archivers, retentionMs } = world;
+  constructor(world: ArchiverEnvironment, host: string, retentionMs: number | null) {
+    const { clock, archivers } = world;
     this.#world = world;
     this.progress.upToDateAtMs += clock.nowMs();
-    const ports: ArchiverPorts = {
+    const ports: Omit<ArchiverPorts, "retentionMs"> = {
       source: this.#source(),
       target: this.#target(),
       clock: {
@@ -58,10 +57,11 @@ export class SimArchiver {
       hasExited: (other) => other.host === host && archivers[other.pid]?.isRunning === false,
       log: (_level, message) => void this.lines.push(message),
       progress: this.progress,
-      retentionMs,
     };
     const signals = { stop: this.#stop.signal, abandon: this.#abandon.signal };
-    runArchiver(ports, signals).catch((error: unknown) => (this.error = error as Error));
+    runArchiver(ports, retentionMs, signals).catch(
+      (error: unknown) => (this.error = error as Error),
+    );
   }
 
   get isRunning(): boolean {
