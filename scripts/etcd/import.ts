@@ -43,7 +43,7 @@ async function fill(source: etcd.EtcdClient): Promise<void> {
   await source.call("Put", { key: Buffer.of(0xff, 0, 0xfe) });
   for (const id of ["7", "ffffffffffffff01"]) {
     await source.call("LeaseGrant", { id, ttl: 3600 });
-    await source.call("Put", { key: Buffer.from(`leased/${id}`), lease: id });
+    await source.call("Put", { key: Buffer.from(`leased/${id}/key`), lease: id });
   }
 }
 

@@ -9,5 +9,6 @@ export * from "./credentials.ts";
 export * from "./index.ts";
 export { raiseRevision } from "./backup/raise-revision.ts";
 export { readEntries, saveBackupWithHistory } from "./backup/read-entries.ts";
+export { isLockKey } from "./locks/lock-key.ts";
 export { systemPlatform } from "./runtime/client-platform.ts";
 export { abandonLease } from "./store/lease.ts";

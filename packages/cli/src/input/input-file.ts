@@ -1,4 +1,4 @@
-import { existsSync, fstatSync, statSync } from "node:fs";
+import { existsSync, fstatSync, type Stats, statSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { homedir } from "node:os";
 
@@ -58,7 +58,10 @@ export function expandTilde(path: string): string {
  * empty file.
  */
 export function rejectFolderAsStdin(stdin: NodeJS.ReadableStream): void {
-  const isFolder =
-    "fd" in stdin && typeof stdin.fd === "number" && fstatSync(stdin.fd).isDirectory();
-  if (isFolder) throw new CommandError("usage", "standard input is a folder, not a file");
+  if (statOfStdin(stdin)?.isDirectory() !== true) return;
+  throw new CommandError("usage", "standard input is a folder, not a file");
+}
+
+export function statOfStdin(stdin: NodeJS.ReadableStream): Stats | null {
+  return "fd" in stdin && typeof stdin.fd === "number" ? fstatSync(stdin.fd) : null;
 }

@@ -17,7 +17,6 @@ const BLANK_OR_COMMENT = /^\s*(?:#.*)?$/su;
 const QUOTED_TEXT_PATTERNS: Readonly<Record<string, RegExp>> = {
   '"': /^[^"\\]*(?:\\.[^"\\]*)*(?=")/su,
   "'": /^[^']*(?=')/u,
-  "`": /^[^`]*(?=`)/u,
 };
 const ESCAPES: Readonly<Record<string, string>> = { n: "\n", r: "\r", '"': '"', "\\": "\\" };
 const SHELL_EXPANSION = /`|\$[{(A-Za-z_]/u;
@@ -31,7 +30,6 @@ const LISTED_LINES_MAX = 5;
  * occurs.
  */
 const WARNINGS = {
-  variable: "variables such as ${NAME} are not expanded",
   backslash: String.raw`\\ in double quotes is one backslash, while single quotes keep both`,
   repeated: "a name is set again, and its last value counts",
 } as const;
@@ -42,31 +40,26 @@ const WARNINGS = {
  * between common .env parsers.
  */
 export function decodeEnv(lines: readonly string[]): DecodedKeys {
-  return new EnvReader(lines, "warn").read();
+  return new EnvReader(lines).read();
 }
 
-/**
- * Like {@link decodeEnv}, for a file of settings. Nobody sees a warning about those, so a value
- * that a shell would have expanded is an error.
- */
+/** Like {@link decodeEnv}, for a file of settings. */
 export function decodeVariables(lines: readonly string[]): Record<string, string> {
-  const reader = new EnvReader(lines, "refuse");
+  const reader = new EnvReader(lines);
   reader.read();
   return Object.fromEntries(reader.values);
 }
 
 class EnvReader {
   readonly values: Map<string, string> = new Map();
-  readonly #onVariable: "warn" | "refuse";
   readonly #lines: readonly string[];
   readonly #keys: Map<string, KeyWithLineNumber> = new Map();
   readonly #lineNumbersByWarning: Map<keyof typeof WARNINGS, number[]> = new Map();
   /** The number of lines that have been read. */
   #linesRead = 0;
 
-  constructor(lines: readonly string[], onVariable: "warn" | "refuse") {
+  constructor(lines: readonly string[]) {
     this.#lines = lines;
-    this.#onVariable = onVariable;
   }
 
   read(): DecodedKeys {
@@ -104,12 +97,11 @@ class EnvReader {
     let value =
       pattern === undefined ? parseUnquoted(rest) : this.#readQuoted(rest.trimStart(), pattern);
     const expansion = SECRET_NAME.test(name) ? SHELL_EXPANSION_IN_SECRET : SHELL_EXPANSION;
-    if (this.#onVariable === "refuse" && quote !== "'" && expansion.test(quote + value)) {
+    if (quote !== "'" && expansion.test(value)) {
       throw new InvalidLineError(
         "has a $ or ` that is not expanded: write the value itself, in single quotes",
       );
     }
-    if (quote !== "'" && /\$[{(]|(?<!\w)\$[A-Z_]{2}/u.test(value)) this.#warn("variable", line);
     if (quote === '"') {
       if (value.includes("\\\\")) this.#warn("backslash", line);
       value = value.replaceAll(/\\(.)/gu, (escape, letter: string) => ESCAPES[letter] ?? escape);

@@ -44,3 +44,8 @@ export function ambiguousInputError(
 export function formatCount(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }
+
+/** A copied lock would block its name until its lease ends, since nobody is there to release it. */
+export function lockNotes(count: number): string[] {
+  return count === 0 ? [] : [`skipped ${formatCount(count, "key")} of locks and elections`];
+}

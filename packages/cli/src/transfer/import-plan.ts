@@ -12,6 +12,7 @@ import {
 } from "./key-writer.ts";
 import { findPendingPuts } from "./pending-puts.ts";
 import type { KeyWithLineNumber } from "./read-keys.ts";
+import { LeaseChooser } from "./restore-lease.ts";
 
 type ImportAction = "create" | "change" | "leave";
 
@@ -45,7 +46,9 @@ async function* planImport(
   keys: AsyncIterable<KeyWithLineNumber>,
   { ifAbsent }: KeyWriterOptions,
 ): AsyncGenerator<{ readonly key: Buffer; readonly action: ImportAction }> {
-  for await (const batch of batchesOf(keys)) {
+  const leases = new LeaseChooser(client);
+  for await (const input of batchesOf(keys)) {
+    const batch = await Promise.all(input.map((key) => leases.choose(key)));
     const { pending } = await findPendingPuts(client, batch, ifAbsent);
     const revisions = new Map(pending.map(({ key, modRevision }) => [key, modRevision]));
     for (const key of batch) {

@@ -27,9 +27,6 @@ import { LINE_MAX_CHARACTERS } from "./record-line.ts";
  */
 const DOCUMENT_MAX_BYTES: number = 128 * 1024 * 1024;
 
-/** An export up to this size is kept in memory, so that even one from a pipe can be read twice. */
-const BUFFERED_EXPORT_MAX_BYTES: number = 16 * 1024 * 1024;
-
 /**
  * Finds common mistakes in hand-written JSON. It also matches whole strings, so that their contents
  * are not taken for mistakes. The closing quote is optional, so that an unterminated string is
@@ -65,50 +62,29 @@ export interface SourceOptions {
 
 /**
  * The keys and values to import. JSON Lines input (`lines`) is validated as it is streamed. Any
- * other input (`document`) has already been decoded and validated in full. With `isBuffered`, the
- * lines can be iterated more than once.
+ * other input (`document`) has already been decoded and validated in full.
  */
 export type ImportSource =
-  | {
-      readonly kind: "lines";
-      readonly keys: AsyncIterable<KeyWithLineNumber>;
-      readonly isBuffered: boolean;
-    }
+  | { readonly kind: "lines"; readonly keys: AsyncIterable<KeyWithLineNumber> }
   | (DecodedKeys & { readonly kind: "document"; readonly format: ImportFormat });
 
 /**
  * Recognizes the format of `input` by its content, and decodes it.
  *
+ * @param recordLines sees JSON Lines as they are read. Unlike a document, they are not kept.
  * @throws CommandError `usage` if it is invalid, ambiguous or too large.
  */
-export async function openSource(input: Input, options: SourceOptions): Promise<ImportSource> {
+export async function openSource(
+  input: Input,
+  options: SourceOptions,
+  recordLines = (lines: Input): Input => lines,
+): Promise<ImportSource> {
   const { format = "quorate" } = options;
   const { firstLine, wholeInput } = await peekFirstLine(input);
   if (format === "quorate" && firstLine !== null && isExportLine(firstLine)) {
-    // Lines without a header may come from a program that never ends, so they are not awaited.
-    if (/"kind"\s*:\s*"Export"/u.test(firstLine)) return bufferExport(wholeInput);
-    return { kind: "lines", keys: readKeys(wholeInput), isBuffered: false };
+    return { kind: "lines", keys: readKeys(recordLines(wholeInput)) };
   }
   return { kind: "document", ...decodeDocument(await readLines(wholeInput), options) };
-}
-
-async function bufferExport(input: Input): Promise<ImportSource> {
-  const rest = input[Symbol.asyncIterator]();
-  const chunks: (Uint8Array | string)[] = [];
-  async function* replay(): Input {
-    yield* chunks;
-    yield* { [Symbol.asyncIterator]: () => rest };
-  }
-  for (let bytes = 0; bytes <= BUFFERED_EXPORT_MAX_BYTES;) {
-    const next = await rest.next();
-    if (next.done === true) {
-      const keys = { [Symbol.asyncIterator]: () => readKeys(replay()) };
-      return { kind: "lines", keys, isBuffered: true };
-    }
-    chunks.push(next.value);
-    bytes += next.value.length;
-  }
-  return { kind: "lines", keys: readKeys(replay()), isBuffered: false };
 }
 
 /**
@@ -229,7 +205,14 @@ function decodeDocument(
   const text = lines.join("\n");
   const document = parseJson(text);
   const format = options.format ?? detectJsonFormat(document);
-  if (format === "etcd") return { format, ...decodeEtcd(document, options.format === format) };
+  if (format === "etcd") {
+    // `JSON.parse` would round the 64-bit lease ids, by which locks are recognized.
+    const exact = text.replaceAll(/("lease"\s*:\s*)(-?\d+)(?=\s*[,}])/gu, '$1"$2"');
+    return {
+      format,
+      ...decodeEtcd(exact === text ? document : parseJson(exact), options.format === format),
+    };
+  }
   if (format === "consul") return { format, ...decodeConsul(document) };
   if (format === "quorate") return { format, ...decodeRecords(document) };
   return { format, ...decodePlainJson(text, options.flatten) };

@@ -101,9 +101,7 @@ export function decodeRecords(document: unknown): DecodedKeys {
 }
 
 /**
- * Decodes the output of `etcdctl get -w json`, which omits every field that is empty or 0. Its
- * 64-bit lease ids lose digits in `JSON.parse`. That is harmless, because the import only checks
- * whether a key has a lease.
+ * Decodes the output of `etcdctl get -w json`, which omits every field that is empty or 0.
  * @param isFormatExplicit whether the user passed `--format etcd`. If so, a file in which no key
  * has a value is accepted.
  */
@@ -125,11 +123,13 @@ export function decodeEtcd(document: unknown, isFormatExplicit: boolean): Decode
   }
   const keys = decodeEntries(document, ({ key, value, lease, mod_revision }) => {
     etcdRevision = Math.max(etcdRevision, toRevision(mod_revision));
-    return validatedKeyLine(
+    const line = validatedKeyLine(
       decodeBase64Field("key", key),
       decodeBase64Field("value", value ?? ""),
       toNumber(lease ?? 0) !== 0,
     );
+    if (!line.isLeased || typeof lease !== "string" || !/^-?\d{1,20}$/u.test(lease)) return line;
+    return { ...line, lease: BigInt.asUintN(64, BigInt(lease)).toString(16) };
   });
   if (!isFormatExplicit && keys.length > 0 && keys.every(({ value }) => value.length === 0)) {
     throw ambiguousInputError("no key has a value: was the input written with --keys-only?", {

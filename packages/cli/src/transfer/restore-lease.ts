@@ -1,10 +1,13 @@
-import { isTtlLeaseId } from "@quorate/wire";
+import { hash } from "node:crypto";
+
+import { asTtlLeaseId, isTtlLeaseId } from "@quorate/wire";
 import { abandonLease, type LeaseId, type QuorateClient, RequestError } from "@quorate/client/lib";
 
-import { CommandError } from "../shell/errors.ts";
+import { LeaseCache } from "./lease-cache.ts";
+import type { KeyLine } from "./record-line.ts";
 
 /** Allows for the time of the requests, and for clocks that differ a little. */
-const END_TOLERANCE_MS = 2000;
+export const END_TOLERANCE_MS = 2000;
 
 /**
  * Grants a lease under a given id, and leaves it to expire. Resolves with false if it already
@@ -24,20 +27,40 @@ export async function restoreLease(
   }
 }
 
-/** @throws CommandError `failed` if the lease exists and ends sooner, as after an older export. */
-export async function restoreLeaseUntil(
-  client: QuorateClient,
-  leaseId: LeaseId,
-  expiresAtMs: number,
-): Promise<void> {
-  if (await restoreLease(client, leaseId, Math.max(1, expiresAtMs - Date.now()))) return;
-  const { ttlMs } = await client.timeToLive(leaseId);
-  if (Date.now() + (ttlMs ?? 0) + END_TOLERANCE_MS >= expiresAtMs) return;
-  throw new CommandError("failed", `lease ${leaseId} exists, and ends sooner than the input says`, {
-    why: ["the imported keys would expire early"],
-    try: [
-      `quorate lease revoke ${leaseId}${isTtlLeaseId(leaseId) ? " --force" : ""}   (deletes its keys)`,
-      "then repeat the import",
-    ],
-  });
+/** Another id for the key's lease. It is derived, so that a rerun finds it, and a newer export does not. */
+export function leaseOfCopy(key: KeyLine, prefix: Uint8Array = Buffer.of()): LeaseId | null {
+  const { lease: original = null, expiresAtMs } = key;
+  if (original === null) return null;
+  const digest = hash(
+    "sha256",
+    Buffer.concat([Buffer.from(`${original} ${expiresAtMs} `), prefix]),
+  );
+  const id = `1${digest.slice(0, 15)}`;
+  return isTtlLeaseId(original) ? asTtlLeaseId(id) : id;
+}
+
+/**
+ * Gives keys another lease if theirs ends too soon in the store, as after an older export: a lease
+ * cannot be extended to a given time. This only reads.
+ */
+export class LeaseChooser {
+  readonly #client: QuorateClient;
+  /** When each lease ends in the store, or will end once it is granted. */
+  readonly #ends = new LeaseCache<number>();
+
+  constructor(client: QuorateClient) {
+    this.#client = client;
+  }
+
+  async choose<Key extends KeyLine>(key: Key): Promise<Key> {
+    const { lease = null, expiresAtMs } = key;
+    if (lease === null || expiresAtMs === undefined) return key;
+    const endMs = await this.#ends.get(lease, async () => {
+      const { ttlMs } = await this.#client.timeToLive(lease);
+      return ttlMs === null ? expiresAtMs : Date.now() + ttlMs;
+    });
+    return endMs + END_TOLERANCE_MS >= expiresAtMs
+      ? { ...key, expiresAtMs: endMs }
+      : { ...key, lease: leaseOfCopy(key) };
+  }
 }

@@ -73,6 +73,7 @@ test("a local cluster serves the etcd API", async (t) => {
     await client.put("app/leased", "1", { lease });
     await Promise.all(Array.from({ length: 100 }, (_, at) => client.put(`app/${at}`, `${at}`)));
     await client.put("other", "1");
+    await client.put(`job/${lease.id}`, "a lock", { lease });
     await client.auth.addRole("reader");
     await client.auth.grantPermission("reader", "read", { prefix: "app/" });
     await client.auth.addUser("ann", { password: "a long secret", roles: ["reader"] });
@@ -88,7 +89,7 @@ test("a local cluster serves the etcd API", async (t) => {
     const { ttl, keys } = await target.call("LeaseTimeToLive", { id: lease.id, keys: true });
     assert.deepEqual([ttl > 400 && ttl <= 600, keys.map(String)], [true, ["app/leased"]]);
     const second = await json("import", url, ...tls, "--users");
-    const rest = { written: 1, unchanged: 101, leases: 0, roles: 1, users: 1 };
+    const rest = { written: 1, unchanged: 101, leftOut: 1, leases: 0, roles: 1, users: 1 };
     assert.partialDeepStrictEqual(second, rest);
     await quorate.fail(2, "import", url, "--users", "--into", "x/");
     assert.match((await quorate.fail(4, "import", url, "--timeout", "200ms")).stderr, /etcd/u);

@@ -5,7 +5,7 @@ import { test } from "node:test";
 
 import { QuorateClient } from "@quorate/client/lib";
 
-import { formatEndLine, formatHeaderLine } from "../../src/transfer/record-line.ts";
+import { formatEndLine, formatHeaderLine, decodeRecord } from "../../src/transfer/record-line.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 
 const HOUR_MS = 3_600_000;
@@ -52,21 +52,42 @@ test("export and import of keys with a lease", async (context) => {
     await quorate.fail(1, "lease", "revoke", (await leaseOf("copy/a/ttl")) ?? "");
   });
 
-  await context.test("a newer export's keys never get a lease that ends sooner", async () => {
-    const endingIn = (key: string, year: number): string =>
-      exportOf([{ key, lease: "e1", expiresAt: `${year}-01-01T00:00:00Z` }]);
-    for (const [flags, code] of [
-      [[], 1],
-      [["--into", "e/"], 0],
-    ] as const) {
-      assert.equal((await quorate.run(["import", "-", ...flags], endingIn("older", 2098))).code, 0);
-      assert.equal(
-        (await quorate.run(["import", "-", ...flags], endingIn("newer", 2099))).code,
-        code,
-      );
+  await context.test("a newer export carries a renewed lease's end to its keys", async () => {
+    const endingIn = (hours: number): object => {
+      const expiresAt = new Date(Date.now() + hours * HOUR_MS).toISOString();
+      return { key: "renewed", lease: "e1", expiresAt };
+    };
+    const [older, newer] = [exportOf([endingIn(1)]), exportOf([endingIn(3)])];
+    for (const into of ["", "e/"]) {
+      const run = async (input: string, ...flags: string[]) =>
+        (await quorate.run(["import", "-", "--into", into, ...flags], input)).stdout;
+      await run(older);
+      assert.match(await run(newer, "--dry-run"), /change 1 /u);
+      assert.equal(await hoursLeft(`${into}renewed`), 1);
+      assert.equal(await run(newer), "imported 1 keys\n");
+      assert.equal(await hoursLeft(`${into}renewed`), 3);
+      assert.equal(await run(newer), "imported 0 keys; 1 already existed\n");
     }
-    assert.equal(await leaseOf("newer"), undefined);
-    assert.notEqual(await leaseOf("e/newer"), await leaseOf("e/older"));
+    const twice = [1, 4].map((hours) => ({ ...endingIn(hours), key: `f${hours}`, lease: "e2" }));
+    await quorate.run(["import", "-"], exportOf(twice));
+    assert.deepEqual([await hoursLeft("f1"), await hoursLeft("f4")], [1, 4]);
+  });
+
+  await context.test("skips locks in every format, whatever their value", async () => {
+    const lease = "694d8f1c2b3a4c05";
+    const record = { key: `job/${lease}`, value: "ann", lease };
+    const dump = `{"key":"${btoa(record.key)}","value":"MQ==","lease":${BigInt(`0x${lease}`)}}`;
+    const before = await state();
+    for (const [input = "", ...flags] of [
+      [exportOf([{ ...record, expiresAt: "2099-01-01T00:00:00Z" }]), "--into", "x/"],
+      [exportOf([record])],
+      [`{"header":{"revision":2},"kvs":[${dump}]}`, "--leased"],
+    ]) {
+      const { stdout } = await quorate.run(["import", "-", "-o", "json", ...flags], input);
+      const notes = ["skipped 1 key of locks and elections"];
+      assert.partialDeepStrictEqual(JSON.parse(stdout), { written: 0, leftOut: 1, notes });
+    }
+    assert.deepEqual(await state(), before);
   });
 
   await context.test("skips what has expired, and grants no lease for a skipped key", async () => {
@@ -106,21 +127,37 @@ test("export and import of keys with a lease", async (context) => {
     assert.equal(await leaseOf("d"), null);
   });
 
-  await context.test("refuses an end that is not a time in UTC, or has no lease", async () => {
-    for (const fields of [
-      { lease: "1f", expiresAt: "2099-01-01T00:00:00" },
-      { lease: "1f", expiresAt: "2099-02-30T00:00:00Z" },
-      { lease: "1f", expiresAt: 4_000_000_000 },
-      { lease: "xyz", expiresAt: "2099-01-01T00:00:00Z" },
-      { expiresAt: "2099-01-01T00:00:00Z" },
-    ]) {
-      const { code, stderr } = await quorate.run(
-        ["import", "-"],
-        exportOf([{ key: "e", ...fields }]),
-      );
-      assert.deepEqual([code, stderr.includes("expiresAt")], [2, true]);
-    }
-  });
+  await context.test(
+    "refuses an end that is not a time with a zone, is too late, or has no lease",
+    async () => {
+      for (const fields of [
+        { lease: "1f", expiresAt: "2099-01-01T00:00:00" },
+        { lease: "1f", expiresAt: "2099-02-30T00:00:00Z" },
+        { lease: "1f", expiresAt: "9999-12-31T00:00:00Z" },
+        { lease: "1f", expiresAt: 4_000_000_000 },
+        { lease: "xyz", expiresAt: "2099-01-01T00:00:00Z" },
+        { expiresAt: "2099-01-01T00:00:00Z" },
+      ]) {
+        const { code, stderr } = await quorate.run(
+          ["import", "-"],
+          exportOf([{ key: "e", ...fields }]),
+        );
+        assert.deepEqual([code, stderr.includes("expiresAt")], [2, true]);
+      }
+    },
+  );
+});
+
+test("import: a lease's end may have an offset or a space", () => {
+  for (const expiresAt of [
+    "2027-02-28T23:30:00Z",
+    "2027-02-28 23:30:00.000000+00",
+    "2027-03-01T00:30:00+01:00",
+    "2027-02-28 18:00:00 -0530",
+  ]) {
+    const { expiresAtMs } = decodeRecord({ key: "a", value: "", lease: "1f", expiresAt });
+    assert.equal(expiresAtMs, Date.UTC(2027, 1, 28, 23, 30), expiresAt);
+  }
 });
 
 test("a user with rights to some prefixes can resume an export and repeat an import", async (context) => {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 
@@ -58,8 +58,26 @@ test("import: reads .env and JSON input from files and pipes", async (context) =
       assert.equal((await piped("A=9\nB", "--into", "app/")).code, 2);
       assert.equal((await piped("A=9", "--into", "app/", "--from-line", "2")).code, 2);
       assert.equal((await piped("A=9", "--into", "app/", "--flatten")).code, 2);
+      const lines = '{"key":"app/A","value":"9"}\n{"key":"app/B","value":9}\n';
+      assert.equal((await piped(lines)).code, 2);
       assert.match((await piped("A=9", "--prefix", "app/")).stderr, /use --into/u);
       assert.equal(await stored(), before);
+    },
+  );
+
+  await context.test(
+    "the copy of a pipe has no name, and a failure to make it says so",
+    async () => {
+      const folder = join(quorate.stateHome, "tmp");
+      const run = async (): Promise<unknown> => {
+        const child = quorate.spawn(["import", "-"], { TMPDIR: folder });
+        child.stdin?.end('{"key":"piped","value":"1"}\n');
+        return (await once(child, "exit"))[0];
+      };
+      assert.equal(await run(), 1);
+      mkdirSync(folder);
+      assert.equal(await run(), 0);
+      assert.doesNotMatch(readdirSync(folder).join(), /import/u);
     },
   );
 

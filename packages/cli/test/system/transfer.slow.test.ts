@@ -157,7 +157,9 @@ test(`export and import of ${KEYS} keys can both be interrupted and resumed`, as
     const first = quorate.spawn(["import", "-"]);
     first.stdin?.on("error", () => undefined);
     const ended = endOf(first);
-    await Promise.all([firstChange(), feed(first, source, 0, Math.floor(sourceBytes / 2))]);
+    await feed(first, source, 0, sourceBytes);
+    first.stdin?.end();
+    await firstChange();
     first.kill("SIGINT");
     const [code, errors] = await ended;
     assert.equal(code, 130, errors);
@@ -167,11 +169,12 @@ test(`export and import of ${KEYS} keys can both be interrupted and resumed`, as
     const nextChange = await watchStore();
     const second = quorate.spawn(["import", "-", "--from-line", line]);
     const done = endOf(second);
-    const most = Math.floor(sourceBytes * 0.9);
-    await Promise.all([nextChange(), feed(second, source, 0, most)]);
-    await quorate.succeed("kill", "leader");
-    await feed(second, source, most, sourceBytes);
+    await feed(second, source, 0, sourceBytes);
     second.stdin?.end();
+    await nextChange();
+    // Stopped, it cannot finish before the leader is gone.
+    second.kill("SIGSTOP");
+    await quorate.succeed("kill", "leader").finally(() => second.kill("SIGCONT"));
     assert.deepEqual(await done, [0, ""]);
     assert.equal(await digestOf(client), expected);
   });

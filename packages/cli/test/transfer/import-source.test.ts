@@ -143,7 +143,6 @@ test("import: .env files are parsed as in Node.js, including the 'export' keywor
     "",
     ' F=last"',
     "G=",
-    "H=`a'b`",
     "I=it's=so",
   ].join("\n");
   assert.deepEqual(await read(file), { format: "env", keys: { ...parseEnv(file) }, notes: [] });
@@ -152,11 +151,14 @@ test("import: .env files are parsed as in Node.js, including the 'export' keywor
 test("import: .env syntax that tools interpret differently causes a warning or an error", async () => {
   const { keys, notes } = await read(String.raw`A=1
 A="{\"a\":\"\\\"}"
-B=$HOME/b`);
+B='$HOME/b'`);
   assert.deepEqual(keys, { A: String.raw`{"a":"\"}`, B: "$HOME/b" });
-  assert.match(notes.join("; "), /^line 2: .*backslash.*line 2: .*again.*line 3: variables/u);
+  assert.match(notes.join("; "), /^line 2: .*backslash.*line 2: .*again/u);
   await assertRefused([
     ["A=1\nB\nC=3", /^line 2 is not NAME=value/u],
+    ...["${A}/b", '"$a"', "$(date)", "`date`"].map(
+      (value) => [`A=1\nB=${value}`, /^line 2 has a \$ or ` that is not expanded/u] as const,
+    ),
     ["A=1\nB=se#cret", /^line 2 has a # /u],
     ['A="open\nB=2', /^line 1 has a value without its closing "/u],
     ['A="open\nB="2"', /^line 1 .* after its closing " in line 2/u],

@@ -14,9 +14,10 @@ import {
 } from "../arguments/options-argument.ts";
 import type { RequestOptions } from "../connection/client-options.ts";
 import type { ClientDependencies } from "../locks/holder.ts";
+import { isLockKey } from "../locks/lock-key.ts";
 import { RequestError } from "../runtime/request-error.ts";
 import { CallScope, toRequestOptions } from "../store/call-scope.ts";
-import { type Keys, parseDefiniteKeysArgument, rangeToKeys, toLatin1 } from "../values/keys.ts";
+import { type Keys, parseDefiniteKeysArgument, rangeToKeys } from "../values/keys.ts";
 import { type PlannedStep, PlanStore } from "./plan-store.ts";
 import type {
   RevertAction,
@@ -372,18 +373,6 @@ function hasSameValueAndLease(a: KeyRecord, b: KeyRecord): boolean {
 function firstByKey(a: KeyRecord | undefined, b: KeyRecord | undefined): KeyRecord | undefined {
   if (a === undefined || b === undefined) return a ?? b;
   return Buffer.compare(a.key, b.key) <= 0 ? a : b;
-}
-
-/**
- * Whether `key` is named like a lock's key: `name/LEASE-ID`. Clients write that id in hex or
- * decimal, and as a signed or unsigned number.
- */
-function isLockKey(key: Uint8Array, lease: LeaseId | null): boolean {
-  if (lease === null) return false;
-  const unsigned = BigInt(`0x${lease}`);
-  return [unsigned, BigInt.asIntN(64, unsigned)].some((id) =>
-    [16, 10].some((radix) => toLatin1(key).endsWith(`/${id.toString(radix)}`)),
-  );
 }
 
 function skipStep(key: Uint8Array, reason: SkipReason): PlannedStep {

@@ -1,14 +1,14 @@
-import type { LeaseId } from "@quorate/wire";
+import { isTtlLeaseId, type LeaseId } from "@quorate/wire";
 import type { QuorateClient } from "@quorate/client/lib";
 
-import { restoreLease } from "../restore-lease.ts";
+import { END_TOLERANCE_MS, restoreLease } from "../restore-lease.ts";
 import type { EtcdSource } from "./etcd-source.ts";
 
 const IN_FLIGHT_MAX = 32;
 
 /** Recreates etcd's leases in Quorate, with the same ids and remaining TTLs. */
 export class LeaseCopier {
-  /** The number of leases that were granted. A lease that already exists is left as it is. */
+  /** The number of leases that were granted. A lease that already exists is only renewed, if etcd's has been. */
   grantedCount = 0;
   readonly #source: EtcdSource;
   readonly #client: QuorateClient | null;
@@ -41,5 +41,9 @@ export class LeaseCopier {
     // holder expects.
     const ttlMs = Math.max(1, Math.min(ttl + 1, grantedTtl)) * 1_000;
     if (await restoreLease(this.#client, id, ttlMs)) this.grantedCount += 1;
+    else if (!isTtlLeaseId(id)) {
+      const leftMs = (await this.#client.timeToLive(id)).ttlMs ?? 0;
+      if (leftMs + END_TOLERANCE_MS < ttlMs) await this.#client.keepLeaseAlive(id);
+    }
   }
 }
