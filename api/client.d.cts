@@ -474,7 +474,11 @@ interface Codec<M> {
 interface CommandHandlerContext<Commands = CallSignature> extends HandlerContext {
   readonly put: (key: string | Uint8Array, value: string | Uint8Array) => void;
   readonly delete: (key: string | Uint8Array) => void;
-  readonly schedule: (id: string, atMs: number, ...call: ScheduledCall<Commands>) => void;
+  readonly schedule: <Name extends string>(
+    id: string,
+    atMs: number,
+    ...call: ScheduledCall<Commands> | [name: Undeclared<Name, Commands>, input?: unknown]
+  ) => void;
   readonly cancel: (id: string) => boolean;
 }
 interface CommandOptions {
@@ -2079,6 +2083,11 @@ interface TypedApplication {
   hash(): Uint8Array;
 }
 type UnchangedSince = number | { readonly modRevision: number } | null;
+type Undeclared<Name, Commands> = Name extends (
+  Commands extends CallSignature<infer Known> ? Known : never
+)
+  ? never
+  : Name;
 declare const USER: Structure<{
   name: Field<string>;
   roles: Field<readonly string[]>;

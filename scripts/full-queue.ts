@@ -50,7 +50,10 @@ async function empty(queue: ApplicationClient, jobs: ReadonlySet<unknown>): Prom
   const left = new Set(jobs);
   const work = async (worker: string): Promise<void> => {
     for (let job; (job = await queue.apply("take", worker)) !== undefined;) {
-      assert.ok(left.delete(job), "a job was taken twice, or had been refused");
+      assert.ok(
+        left.delete((job as { body: string }).body),
+        "a job was taken twice, or had been refused",
+      );
       await queue.apply("finish", worker);
     }
   };

@@ -1,27 +1,34 @@
-/** A queue that hands each job to one worker, without polling: `node docs/examples/job-queue.ts`. */
+/** Workers for the outbox of jobs.ts, without polling: `node docs/examples/job-queue.ts`. */
 import { fileURLToPath } from "node:url";
 import { startCluster } from "quorate/node";
-import type jobQueue from "./jobs.ts";
+import type jobs from "./jobs.ts";
 
 const app = fileURLToPath(import.meta.resolve("./jobs.ts"));
 await using cluster = await startCluster({ settings: { app } });
-const queue = cluster.client.application<typeof jobQueue>();
+const outbox = cluster.client.application<typeof jobs>();
 
-async function takeJob(worker: string): Promise<string> {
+/** Stands for `fetch`, with `id` in a header such as Idempotency-Key. */
+function send(job: { id: string; body: string; failures: number }): Promise<string> {
+  if (job.body === "dry" && job.failures === 0) return Promise.reject(new Error("503"));
+  return Promise.resolve(`${job.body} in attempt ${job.failures + 1}`);
+}
+
+/** Works until one call has succeeded. A real worker never returns. */
+async function work(worker: string): Promise<string> {
   for (;;) {
     // Waiting writes nothing to the log. Another worker may take the job first.
-    await queue.query("next", worker, { waitMs: Infinity });
-    const job = await queue.apply("take", worker);
-    if (job !== undefined) return job;
+    await outbox.query("next", worker, { waitMs: Infinity });
+    const job = await outbox.apply("take", worker);
+    if (job === undefined) continue;
+    const result = await send(job).catch((error: Error) => error);
+    if (result instanceof Error) await outbox.apply("fail", { worker, error: result.message });
+    else {
+      await outbox.apply("finish", worker);
+      return result;
+    }
   }
 }
 
-const workers = ["ann", "bob", "cy"];
-const taking = Promise.all(workers.map(takeJob));
-for (const job of ["wash", "dry", "fold"]) await queue.apply("add", job);
-const jobs = await taking;
-console.log(`jobs taken: ${jobs.toSorted().join(", ")}`);
-
-const again = await Promise.all(workers.map(takeJob));
-console.log(`asking again gives the same jobs: ${again.join() === jobs.join()}`);
-for (const worker of workers) await queue.apply("finish", worker);
+const working = Promise.all(["ann", "bob", "cy"].map(work));
+for (const body of ["wash", "dry", "fold"]) await outbox.apply("add", body);
+console.log(`sent: ${(await working).toSorted().join(", ")}`);

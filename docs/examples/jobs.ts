@@ -1,21 +1,58 @@
-/** The state machine of job-queue.ts. */
-import { defineStateMachine } from "quorate/client";
+/**
+ * An outbox for calls to the outside, which a handler must not make. A worker claims a job, makes the
+ * call, and reports the result. A job runs at least once, so give its id to the other side as an
+ * idempotency key. job-queue.ts is such a worker.
+ */
+import { randomUUID } from "node:crypto";
+import { defineStateMachine, json } from "quorate/client";
 import { z } from "zod";
 
+const CLAIM_MS = 30_000;
+const ATTEMPTS_MAX = 5;
+
+const Job = z.object({ id: z.string(), body: z.string(), failures: z.int32() });
+const Failure = z.object({ worker: z.string(), error: z.string() });
+type Job = z.infer<typeof Job>;
+
+const initial = { waiting: [] as Job[], taken: new Map<string, Job>() };
+// These commands store a little, and without them a full outbox could never be emptied.
+const DRAINS = { allowWhenFull: true };
+
 // oxlint-disable-next-line import/no-default-export -- The daemon runs the default export.
-export default defineStateMachine({ waiting: [] as string[], taken: new Map<string, string>() })
-  .command("add", z.string(), ({ waiting }, job) => waiting.push(job))
+export default defineStateMachine(initial, { keyPrefixes: ["dead/"] })
+  .command("add", z.string(), ({ waiting }, body) =>
+    waiting.push({ id: randomUUID(), body, failures: 0 }),
+  )
   .command(
     "take",
     z.string(),
-    ({ waiting, taken }, worker) => {
-      // A worker that restarts gets the same job, until it has finished it.
+    ({ waiting, taken }, worker, { schedule, timeMs }) => {
+      // A worker holds one job. Asking again returns the same one, and extends the claim.
       const job = taken.get(worker) ?? waiting.shift();
-      if (job !== undefined) taken.set(worker, job);
+      if (job === undefined) return undefined;
+      taken.set(worker, job);
+      schedule(`claim/${worker}`, timeMs + CLAIM_MS, "fail", { worker, error: "claim timed out" });
       return job;
     },
-    // It stores the worker's name, and without it a full queue could never be emptied.
-    { allowWhenFull: true },
+    DRAINS,
   )
-  .command("finish", z.string(), ({ taken }, worker) => taken.delete(worker))
+  .command("finish", z.string(), ({ taken }, worker, { cancel }) => {
+    cancel(`claim/${worker}`);
+    return taken.delete(worker);
+  })
+  .command(
+    "fail",
+    Failure,
+    ({ taken }, { worker, error }, { cancel, put, schedule, timeMs }) => {
+      const job = taken.get(worker);
+      if (job === undefined) return;
+      taken.delete(worker);
+      cancel(`claim/${worker}`);
+      job.failures += 1;
+      if (job.failures >= ATTEMPTS_MAX) put(`dead/${job.id}`, json({ body: job.body, error }));
+      else schedule(`retry/${job.id}`, timeMs + 500 * 2 ** job.failures, "retry", job);
+    },
+    DRAINS,
+  )
+  .command("retry", Job, ({ waiting }, job) => waiting.push(job), DRAINS)
   .query("next", z.string(), ({ waiting, taken }, worker) => taken.get(worker) ?? waiting[0]);

@@ -14,6 +14,7 @@ import { causalLinks } from "../cluster/events/event-causes.ts";
 import { isCutOffLeader, leaderStatus, reportedTermAt } from "../cluster/health/node-health.ts";
 import { tolerableFailures, votingGroups } from "../cluster/health/safe-losses.ts";
 import { type Cause, findQuorumRisks, statusesIn } from "../cluster/health/findings.ts";
+import { timerWarnings } from "../cluster/health/state-machine-failures.ts";
 import { countElections, electionsIn, announcesLeader } from "./elections.ts";
 import type { ClusterReport } from "../cluster/health/report-types.ts";
 import { describeHealth } from "../cluster/reports/cluster-wording.ts";
@@ -397,15 +398,15 @@ export function diagnose(evidence: Evidence, nowMs: number): Answer {
   }
   // Some problems, such as a lagging follower, are found by none of the three checks, so fall back
   // to the health report's reasons.
-  const fallbackCauses = reasons.map((text): Cause => ({
-    code: "degraded",
-    text,
-    remedy: "quorate status",
-  }));
+  const timerCauses = timerWarnings(evidence.report);
+  const fallbackCauses = reasons
+    .filter((reason) => !timerCauses.some(({ text }) => text === reason))
+    .map((text): Cause => ({ code: "degraded", text, remedy: "quorate status" }));
+  const causes = slownessAnswer.causes.length > 0 ? slownessAnswer.causes : fallbackCauses;
   return {
     problemExists: true,
     verdict: `The cluster is ${describeHealth(evidence.report).text}`,
-    causes: slownessAnswer.causes.length > 0 ? slownessAnswer.causes : fallbackCauses,
+    causes: [...causes, ...timerCauses],
     facts: slownessAnswer.facts,
   };
 }

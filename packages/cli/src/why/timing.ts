@@ -156,7 +156,7 @@ function checkSettingsMatch(nodes: readonly NodeTiming[]): TimingCheck {
  * Reports the measured clock skew. The check fails only if the skew exceeds the limit even after
  * subtracting the measurement error.
  */
-function checkClocks(nodes: readonly NodeTiming[]): TimingCheck {
+export function checkClocks(nodes: readonly Pick<NodeTiming, "clock">[]): TimingCheck {
   const name = "clocks";
   const clocks = nodes.flatMap(({ clock }) => clock ?? []);
   if (clocks.length < 2) {
@@ -183,6 +183,6 @@ function checkClocks(nodes: readonly NodeTiming[]): TimingCheck {
     advice:
       minSkewMs <= CLOCK_SKEW_MAX_MS
         ? null
-        : "synchronise them (NTP): safety does not depend on it, but the order of events in logs does",
+        : "synchronise them (NTP): a state machine's timers follow the leader's clock, and the order of events in logs depends on them too",
   };
 }

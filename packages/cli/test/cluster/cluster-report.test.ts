@@ -17,6 +17,7 @@ import { describeMissing, repairCommands } from "../../src/cluster/health/missin
 import { withoutNode } from "../../src/cluster/reports/loss-plan.ts";
 import { reportFields } from "../../src/cluster/reports/status-table.ts";
 import { promotionProgress, isRemoved } from "../../src/cluster/health/members.ts";
+import { diagnose } from "../../src/why/answers.ts";
 import { cutFrom, replied, statusOf } from "../dash/synthetic.ts";
 
 const MEMBERS = ["n1", "n2", "n3"].map((id) => ({
@@ -530,4 +531,22 @@ test("cluster status: a member that cannot run its state machine degrades the cl
   assert.deepEqual([report.health, report.nodes[2]?.health], ["degraded", "app failing"]);
   assert.match(report.reasons.join(), /^n3 cannot run the state machine \(no module\).*restart/u);
   assert.deepEqual([report.failureTolerance, findRestartBlockers(report)], [1, report.reasons]);
+});
+
+test("cluster status: failing timers are a warning that why explains, and that blocks no restart", () => {
+  const reportWith = (postponedTimers: number, n3 = answered("n3")) => {
+    const counts = { handlerFailures: 0, timerFailures: 9, timers: 5, overdueMs: 0 };
+    const stateMachineActivity = { ...counts, postponedTimers };
+    const leader = answered("n1", { role: "leader", stateMachineActivity });
+    return reportCluster([leader, answered("n2"), n3]);
+  };
+  const remediesOf = (report: ReturnType<typeof reportWith>): string[] =>
+    diagnose({ report, events: new Map() }, 0).causes.map(({ remedy }) => remedy);
+  assert.deepEqual([reportWith(0).health, remediesOf(reportWith(0))], ["healthy", []]);
+  const report = reportWith(2);
+  assert.deepEqual(report.reasons, ["2 timers have failed, and will run again"]);
+  assert.deepEqual([report.health, findRestartBlockers(report)], ["degraded", []]);
+  assert.deepEqual(remediesOf(report), ["quorate query --timers"]);
+  const alsoStalled = reportWith(2, answered("n3", { storageState: "stalled" }));
+  assert.match(remediesOf(alsoStalled).join(), /^check the disk.*,quorate query --timers$/u);
 });

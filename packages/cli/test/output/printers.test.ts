@@ -199,6 +199,11 @@ test("logs: a JSON record is formatted as time, level, message and fields, and o
     formatLogLine(JSON.stringify(record)),
     '02:13:20.123 warn  slow disk term=3 why="a b"',
   );
+  const stack = "failed: Error: a\nb\u001B\n    at app.ts:3:7";
+  assert.equal(
+    formatLogLine(JSON.stringify({ ...record, msg: stack })),
+    '02:13:20.123 warn  failed: Error: a term=3 why="a b"\n  b\\x1b\n      at app.ts:3:7',
+  );
   assert.equal(formatLogLine("    at main.ts:3:7"), "    at main.ts:3:7");
   assert.equal(formatLogLine("42"), "42");
   // An application may print JSON of its own.

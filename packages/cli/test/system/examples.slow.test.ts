@@ -24,9 +24,7 @@ the next token is larger: true
 written: by the next holder
 refused: by the worker, after it was frozen
 `,
-  "job-queue.ts": `jobs taken: dry, fold, wash
-asking again gives the same jobs: true
-`,
+  "job-queue.ts": "sent: dry in attempt 2, fold in attempt 1, wash in attempt 1\n",
 };
 
 /** What a second run prints, where the first one's state shows. */

@@ -1,7 +1,7 @@
 import { type LogIndex, readReplyStatus } from "@quorate/wire";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 
-export type EntryOutcome = "applied" | "duplicate" | "refused" | "mixed";
+export type EntryOutcome = "applied" | "duplicate" | "refused" | "failed" | "mixed";
 
 const CAPACITY = 1024;
 
@@ -40,7 +40,8 @@ function classifyResult(index: LogIndex, result: KvResult): EntryOutcome {
   if ("at" in result && result.at.index !== index) return "duplicate";
   if (result.kind === "applicationAnswer") {
     if (result.original !== undefined) return "duplicate";
-    return (readReplyStatus(result.answer) ?? "ok") === "ok" ? "applied" : "refused";
+    const status = readReplyStatus(result.answer) ?? "ok";
+    return status === "ok" ? "applied" : status === "refused" ? "refused" : "failed";
   }
   // A transaction whose condition failed counts as refused. Users see only its success branch in
   // the entry's description, so "applied" would wrongly suggest that this branch ran.

@@ -29,8 +29,10 @@ const clock = defineStateMachine(
     if (timeMs < 0) {
       // @ts-expect-error The argument is checked.
       schedule("t", 0, "tick", "1");
-      // @ts-expect-error So is the name.
-      schedule("t", 0, "tock");
+      // @ts-expect-error Also if it is missing.
+      schedule("t", 0, "tick");
+      // A command that is declared later.
+      schedule("t", 0, "index");
     }
     if (name === "bug") schedule(name, timeMs + 10, "bug");
     else schedule(name, timeMs + 10, "no");

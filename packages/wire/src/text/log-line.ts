@@ -11,6 +11,7 @@ const LEVELS: Readonly<Record<number, string>> = {
 
 /** Fields that have their own column, or are the same on every line. */
 const OMITTED_FIELDS = new Set(["level", "time", "msg", "pid", "hostname", "nodeId"]);
+const STACK_FRAME = /\n {4}at /u;
 
 function formatTime(value: unknown): string {
   if (typeof value !== "number" && typeof value !== "string") return "-";
@@ -26,8 +27,8 @@ function formatField(value: unknown): string {
 }
 
 /**
- * Formats a node's JSON log line as time, level, message and fields. Other lines, such as a crash's
- * stack trace, are unchanged except that terminal control characters are escaped.
+ * Formats a node's JSON log line as time, level, message and fields, followed by the message's stack
+ * if it has one. Other lines are unchanged except that terminal control characters are escaped.
  * @param detail - `brief` shortens `info` lines and lines with an `event` field. The only field
  * that it keeps there is `pid`, which a user needs to kill the node.
  */
@@ -49,7 +50,9 @@ export function formatLogLine(line: string, detail: "full" | "brief" = "full"): 
   const fields = Object.entries(record)
     .filter(([name, value]) => isShown(name) && value !== undefined)
     .map(([name, value]) => `${visibleText(name)}=${formatField(value)}`);
-  return [formatTime(record["time"]), levelName.padEnd(5), visibleText(message), ...fields].join(
-    " ",
-  );
+  const lines = STACK_FRAME.test(message) ? message.split("\n") : [message];
+  const [first, ...rest] = lines.map(visibleText);
+  const head = [formatTime(record["time"]), levelName.padEnd(5), first, ...fields].join(" ");
+  // The indent keeps an exception's text from passing for a record.
+  return [head, ...rest].join("\n  ");
 }

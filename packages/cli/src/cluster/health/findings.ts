@@ -31,7 +31,7 @@ import {
   type NodeHealth,
   statusOf,
 } from "./node-health.ts";
-import { stateMachineFailures } from "./state-machine-failures.ts";
+import { stateMachineFailures, timerWarnings } from "./state-machine-failures.ts";
 import { findStateDivergences } from "./state-splits.ts";
 import { tolerableFailures, votingGroups } from "./safe-losses.ts";
 
@@ -102,6 +102,7 @@ export function unhealthyReasons(report: UnassessedReport): string[] {
     ...findRestartBlockers(report),
     ...snapshotFailures,
     ...storeQuotaWarning(report),
+    ...timerWarnings(report).map(({ text }) => text),
     ...diskSpaceAdvice(report),
   ];
 }

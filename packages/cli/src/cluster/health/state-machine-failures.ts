@@ -1,6 +1,6 @@
 import { formatNodeNames } from "./missing-nodes.ts";
-import { statusOf } from "./node-health.ts";
-import type { NodeReport } from "./report-types.ts";
+import { leaderStatus, statusOf } from "./node-health.ts";
+import type { ClusterReport, NodeReport } from "./report-types.ts";
 
 /** The members that cannot run their state machine, grouped by the reason. */
 export function stateMachineFailures(
@@ -13,4 +13,14 @@ export function stateMachineFailures(
     text: `${formatNodeNames(nodes)} cannot run the state machine (${failure})`,
     remedy: `check the module, the installation and the memory limit there, and restart ${nodes.length === 1 ? "that node" : "one node at a time"}`,
   }));
+}
+
+/** Trouble with timers. It blocks no restart, because a rolling restart is what repairs it. */
+export function timerWarnings(
+  report: Pick<ClusterReport, "leader">,
+): { code: "timers"; text: string; remedy: string }[] {
+  const count = leaderStatus(report)?.stateMachineActivity?.postponedTimers ?? 0;
+  if (count === 0) return [];
+  const text = `${count} ${count === 1 ? "timer has" : "timers have"} failed, and will run again`;
+  return [{ code: "timers", text, remedy: "quorate query --timers" }];
 }

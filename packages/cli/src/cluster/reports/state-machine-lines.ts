@@ -69,7 +69,9 @@ function activityLines(leader: NodeStatus | null, paint: Painter, hints: Hints):
     lines.push(`It has ${timers} ${timers === 1 ? "timer" : "timers"}, ${overdue}.`);
   }
   if ((postponedTimers ?? 0) > 0) {
-    lines.push(`${mark} ${postponedTimers} of them failed, and will run again. See ${logs}`);
+    lines.push(
+      `${mark} ${postponedTimers} of them failed. See ${hints.rewrite("quorate query --timers")}`,
+    );
   }
   if (handlerFailures > 0) {
     const times = handlerFailures === 1 ? "once" : `${handlerFailures} times`;

@@ -44,7 +44,7 @@ type EntryLookup = (index: number, term: number) => DescribedEntry | undefined;
 
 /**
  * Converts an entry of one node's log for the scene, which is the model that the diagram draws. An
- * applied entry is shown with its outcome: applied, duplicate or refused. Until some node reports
+ * applied entry is shown with its outcome: applied, duplicate, refused or failed. Until some node reports
  * that outcome, the entry is shown as only committed.
  */
 export function sceneEntry(stored: StoredEntry, entryAt: EntryLookup): SceneEntry {
@@ -121,6 +121,8 @@ function followsJointConfiguration(stored: StoredEntry, entryAt: EntryLookup): b
 
 function stageOf({ isCommitted, isApplied }: StoredEntry, outcome?: string): SceneEntry["stage"] {
   if (!isCommitted) return "stored";
-  const isOutcomeKnown = outcome === "applied" || outcome === "duplicate" || outcome === "refused";
-  return isApplied && isOutcomeKnown ? outcome : "committed";
+  const known = (["applied", "duplicate", "refused", "failed"] as const).find(
+    (one) => one === outcome,
+  );
+  return isApplied && known !== undefined ? known : "committed";
 }

@@ -129,7 +129,7 @@ export interface SceneEntry {
    * `duplicate` if the entry is a client's retry and was skipped, or in `refused` if the store
    * rejected the command.
    */
-  readonly stage: "stored" | "committed" | "applied" | "duplicate" | "refused";
+  readonly stage: "stored" | "committed" | "applied" | "duplicate" | "refused" | "failed";
 }
 
 /** One direction of a link. */

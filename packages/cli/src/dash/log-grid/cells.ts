@@ -29,7 +29,12 @@ const KIND_LABELS = {
   bare: null,
 } as const;
 
-const OUTCOME_SUFFIXES = { applied: "✓", duplicate: " skipped", refused: " refused" } as const;
+const OUTCOME_SUFFIXES = {
+  applied: "✓",
+  duplicate: " skipped",
+  refused: " refused",
+  failed: " failed",
+} as const;
 
 /** The cell that stands for a run of omitted entries. */
 export const OMITTED_ENTRIES_CELL: Cell = { text: "…", style: "dim", legendSymbols: ["folded"] };
@@ -68,5 +73,5 @@ function labelOf({ commandText, kind = "bare", stage }: SceneEntry, isCommitted:
   if (text === null) return NO_LABEL;
   if (!isCommitted) return [` (${text})`, "uncommitted"];
   if (commandText === null || stage === "stored" || stage === "committed") return [` ${text}`];
-  return [` ${text}${OUTCOME_SUFFIXES[stage]}`, stage];
+  return [` ${text}${OUTCOME_SUFFIXES[stage]}`, ...(stage === "failed" ? [] : [stage])];
 }

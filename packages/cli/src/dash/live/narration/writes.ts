@@ -164,6 +164,8 @@ function narrateCommit(commit: LiveEvent, context: LiveContext): Narration[] {
     text = `${nodeId} commits ${name} as entry ${index}, but it is a retry of a write that an earlier entry has settled: it is skipped, and gets the first answer.`;
   } else if (outcome === "refused") {
     text = `${nodeId} commits ${name} as entry ${index}, but the store refuses it, as it will on every node: the entry stays in the log, and this write is not made.`;
+  } else if (outcome === "failed") {
+    text = `${nodeId} commits ${name} as entry ${index}, which records that the command failed.`;
   } else {
     text = committedText(nodeId, entry, outcome === "applied", context);
   }
