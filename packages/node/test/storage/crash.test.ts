@@ -92,7 +92,9 @@ test("SqliteStorage: discards a torn transaction and recovers the entries before
   await storage.close();
   const last = walFrames(join(truncated, "raft.db-wal")).at(-1);
   assert.ok(last?.isCommit === true);
-  fs.truncateSync(join(truncated, "raft.db-wal"), last.offset + 1000);
+  // The file was filled with zeros in advance, so a crash does not shorten it.
+  const tornWal = join(truncated, "raft.db-wal");
+  fs.writeFileSync(tornWal, fs.readFileSync(tornWal).fill(0, last.offset + 1000));
   flipByte(join(garbled, "raft.db-wal"), last.offset - last.bytes + 1000);
   for (const image of [truncated, garbled]) {
     const reopened = await open(image);

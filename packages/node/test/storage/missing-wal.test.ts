@@ -1,14 +1,18 @@
 import assert from "node:assert/strict";
-import * as fs from "node:fs";
+import fs from "node:fs";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 
+import SqliteDatabase from "better-sqlite3";
+import { encodeEntries } from "@quorate/wire";
 import { until } from "@quorate/testkit/eventually";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 
 import { inspectDirectory } from "../../src/inspection/inspect-directory.ts";
+import { openLogDatabase } from "../../src/storage/log/open-database.ts";
 import { entriesOf, persist } from "../contracts/storage.ts";
 import { bootstrapped, change, crashImage, open } from "./data-place.ts";
+import { mockBuiltin, systemError } from "./system-faults.ts";
 
 const LACKS_WAL = { code: "damaged", message: /lacks its raft\.db-wal/u };
 const LARGE_BYTES = 1400 * 1024;
@@ -35,6 +39,24 @@ async function entryCount(directory: string): Promise<number> {
   return storage.recovered.entries.length;
 }
 
+async function verdictOn(t: TestContext, directory: string): Promise<string> {
+  const options = { directory, scratchDirectory: temporaryFolder(t), verifiesContent: true };
+  return (await inspectDirectory({ ...options, onProgress: () => undefined })).verdict;
+}
+
+function lookReadOnly(directory: string): void {
+  const database = new SqliteDatabase(join(directory, "raft.db"), { readonly: true });
+  database.prepare("SELECT commitIndex FROM hard_state").get();
+  database.close();
+}
+
+/** Release 0.9 wrote 1 as the mark, whatever the size of the write-ahead log. */
+function markAsRelease9(directory: string): void {
+  const descriptor = fs.openSync(join(directory, "raft.db"), "r+");
+  fs.writeSync(descriptor, Uint8Array.of(0, 0, 0, 1), 0, 4, 60);
+  fs.closeSync(descriptor);
+}
+
 for (const isCheckpointed of [false, true]) {
   const when = isCheckpointed ? "after a checkpoint" : "before any checkpoint";
   test(`a node that crashed ${when} opens only with its write-ahead log`, async (t) => {
@@ -43,13 +65,7 @@ for (const isCheckpointed of [false, true]) {
     fs.renameSync(wal, aside);
     await assert.rejects(open(directory), LACKS_WAL);
     await assert.rejects(open(directory), LACKS_WAL, "the refusal must not create the file");
-    const report = await inspectDirectory({
-      directory,
-      scratchDirectory: temporaryFolder(t),
-      verifiesContent: true,
-      onProgress: () => undefined,
-    });
-    assert.equal(report.verdict, "damaged");
+    assert.equal(await verdictOn(t, directory), "damaged");
     fs.renameSync(aside, wal);
     assert.equal(await entryCount(directory), 2);
     assert.equal(fs.existsSync(wal), false);
@@ -68,9 +84,78 @@ test("a crashed node opens after another program or a failed start has absorbed 
   }
 });
 
-test("an empty write-ahead log accepts the loss, for good", async (t) => {
+test("a write-ahead log that was cut short is refused, and left as it is", async (t) => {
+  const directory = await crashed(t);
+  const wal = join(directory, "raft.db-wal");
+  for (const size of [fs.statSync(wal).size - 1, 32_768, 1, 0]) {
+    fs.truncateSync(wal, size);
+    await assert.rejects(open(directory), { code: "damaged", message: /lacks .*raft\.db-wal/u });
+    assert.equal(await verdictOn(t, directory), "damaged");
+    assert.equal(fs.statSync(wal).size, size);
+  }
+});
+
+for (const release of ["this release", "0.9"]) {
+  test(`a crashed node of ${release} opens after a read-only look, unless it lacks its write-ahead log`, async (t) => {
+    const [whole, lacking] = [await crashed(t), await crashed(t)];
+    fs.rmSync(join(lacking, "raft.db-wal"));
+    for (const directory of [whole, lacking]) {
+      if (release === "0.9") markAsRelease9(directory);
+      lookReadOnly(directory);
+    }
+    assert.equal(await entryCount(whole), 2);
+    await assert.rejects(open(lacking), LACKS_WAL);
+  });
+}
+
+test("the command in the refusal accepts the loss for good, even if the next start fails", async (t) => {
   const directory = await crashed(t, { isCheckpointed: true });
-  fs.writeFileSync(join(directory, "raft.db-wal"), "");
+  const wal = join(directory, "raft.db-wal");
+  fs.writeFileSync(wal, "");
+  const refusal = String(await open(directory).catch((error: unknown) => error));
+  fs.truncateSync(wal, Number(/truncate -s (\d+) raft\.db-wal/u.exec(refusal)?.[1]));
+  await assert.rejects(open(directory, { expect: { nodeId: "other" } }), { code: "otherNode" });
   assert.equal(await entryCount(directory), 1);
   assert.equal(await entryCount(directory), 1);
+});
+
+test("a write-ahead log that a full disk has made us shrink is never refused", async (t) => {
+  const directory = bootstrapped(t);
+  const [databasePath, wal] = [join(directory, "raft.db"), join(directory, "raft.db-wal")];
+  const { database } = openLogDatabase(
+    { databasePath, expect: {}, sizeMaxBytes: null },
+    { onSnapshot: () => {}, onEntries: () => {}, onAgain: () => {} },
+  );
+  t.after(() => database.close());
+  database.watchFiles();
+  const append = (index: number): boolean => {
+    const hardState = { currentTerm: 1, votedFor: null, commitIndex: 0 };
+    const records = encodeEntries(entriesOf(index, 1, 1));
+    return database.commit([
+      { kind: "persist", ticket: 1, hardState, records, snapshot: null, clearsVoteFloor: false },
+    ]);
+  };
+  append(1);
+  // The first transaction after the checkpoint finds the disk full, and so does the refilling.
+  const { pragma } = SqliteDatabase.prototype;
+  const { writeSync } = fs;
+  let isFull = true;
+  t.mock.method(SqliteDatabase.prototype, "pragma", function (this: unknown, ...given: unknown[]) {
+    if (!isFull || given[0] !== "user_version = 0") return Reflect.apply(pragma, this, given);
+    // Overflow SQLite's cache, so that it has begun to write the log when the failure comes.
+    (this as SqliteDatabase.Database).exec("BEGIN; CREATE TABLE filler AS SELECT zeroblob(6e6)");
+    throw systemError("SQLITE_FULL");
+  });
+  mockBuiltin(t, fs, "writeSync", (...given: unknown[]): number => {
+    if (isFull) throw systemError("ENOSPC");
+    return Reflect.apply(writeSync, fs, given) as number;
+  });
+  database.checkpoint();
+  isFull = false;
+  assert.equal(fs.statSync(wal).size, 0);
+  assert.equal(await entryCount(crashImage(t, directory)), 1);
+  append(2);
+  database.checkpoint();
+  append(3);
+  assert.equal(await entryCount(crashImage(t, directory)), 3);
 });

@@ -53,7 +53,7 @@ export class DatabaseFiles {
   /** Durably marks the database file as incomplete, unless a copy-on-write disk has no room. */
   markIncomplete(): void {
     try {
-      writeMark(this.#descriptor);
+      writeMark(this.#descriptor, this.#wal.sizeBytes());
     } catch (error) {
       if (isOutOfSpace(error)) return;
       throw error;

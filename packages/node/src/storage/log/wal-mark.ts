@@ -1,8 +1,9 @@
 /*
- * SQLite opens a database whose write-ahead log (WAL) is missing as if nothing had followed the
- * last checkpoint. So a database file that depends on its WAL carries a mark, in the header field
- * `user_version`. The mark is written past SQLite, while the WAL holds a copy of that page without
- * it. Any checkpoint therefore clears it, also one by an older release or the `sqlite3` shell.
+ * SQLite opens a database whose write-ahead log (WAL) is missing or cut short as if the lost writes
+ * had never happened. So a database file that depends on its WAL carries a mark: the WAL's size, in
+ * the header field `user_version`. The mark is written past SQLite, while the WAL holds a copy of
+ * that page without it. Any checkpoint therefore clears it, also one by an older release or the
+ * `sqlite3` shell. We shrink a WAL only after a checkpoint, and so never below its mark.
  */
 import * as fs from "node:fs";
 
@@ -12,21 +13,23 @@ import { StorageError } from "../failures/storage-error.ts";
 /** See sqlite.org/fileformat2.html §1.3. */
 const USER_VERSION_OFFSET = 60;
 const APPLICATION_ID_OFFSET = 68;
-const MARK = 1;
+const MARK_MAX = 2 ** 31 - 1;
 
 /** Puts the page with the header into the WAL, without the mark. */
 export const UNMARK_PRAGMA = "user_version = 0";
 
 /** Call only once {@link UNMARK_PRAGMA} is durable in the WAL. The caller syncs the file. */
-export function writeMark(descriptor: number): void {
-  fs.writeSync(descriptor, Uint8Array.of(0, 0, 0, MARK), 0, 4, USER_VERSION_OFFSET);
+export function writeMark(descriptor: number, walBytes: number): void {
+  const mark = Buffer.alloc(4);
+  mark.writeInt32BE(Math.min(walBytes, MARK_MAX));
+  fs.writeSync(descriptor, mark, 0, mark.length, USER_VERSION_OFFSET);
 }
 
 /**
- * Call for a database that has no WAL, and before SQLite opens it, which would create one.
- * @throws StorageError `damaged` if the database has the mark.
+ * Call before SQLite opens the database, because it would absorb a short WAL and clear the mark.
+ * @throws StorageError `damaged` if the WAL is missing, or shorter than the mark says.
  */
-export function requireUnmarked(path: string): void {
+export function requireWholeWal(path: string): void {
   const header = Buffer.alloc(APPLICATION_ID_OFFSET + 4);
   const descriptor = fs.openSync(path, "r");
   try {
@@ -35,13 +38,16 @@ export function requireUnmarked(path: string): void {
     fs.closeSync(descriptor);
   }
   if (header.readUInt32BE(APPLICATION_ID_OFFSET) !== APPLICATION_ID) return;
-  if (header.readUInt32BE(USER_VERSION_OFFSET) !== MARK) return;
+  const markedBytes = header.readInt32BE(USER_VERSION_OFFSET);
+  const walBytes = fs.statSync(`${path}-wal`, { throwIfNoEntry: false })?.size ?? 0;
+  if (walBytes >= markedBytes) return;
+  const lost = walBytes === 0 ? "its" : `the last ${markedBytes - walBytes} bytes of its`;
   throw new StorageError({
     code: "damaged",
     subject: path,
-    verb: "was not closed, and lacks its raft.db-wal, which has the latest writes",
+    verb: `was not closed, and lacks ${lost} raft.db-wal, which has the latest writes`,
     remedy:
-      "Put that file back, or replace this node. If it is the only member, create an empty " +
-      "raft.db-wal to accept the loss",
+      "Put the whole file back, or replace this node. If it is the only member, you can accept " +
+      `the loss by running this in its directory: truncate -s ${markedBytes} raft.db-wal`,
   });
 }
