@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { totalmem } from "node:os";
 import type { StoreLimits } from "../kv/state/store-limits.ts";
 import { DEFAULT_STORE_LIMITS } from "../kv/state/store-limits.ts";
@@ -30,11 +31,33 @@ const QUOTA_MIN_BYTES = 8 * MIB;
 /** The smallest memory limit for which the rule holds. */
 const MEMORY_MIN_BYTES = BASE_MEMORY_BYTES + MEMORY_BYTES_PER_QUOTA_BYTE * QUOTA_MIN_BYTES;
 
-/** The limit of this process's cgroup (v1 or v2), or Infinity. */
+/** The least limit of this process's cgroup (v1 or v2) and its parents, or Infinity. */
 export function memoryLimitBytes(): number {
-  const bytes = process.constrainedMemory();
-  // If there is no limit, Node.js reports either 0 or a huge number that is not a safe integer.
-  return bytes > 0 && Number.isSafeInteger(bytes) ? bytes : Infinity;
+  // Node.js reads only the process's own cgroup, but a slice or a pod sets its limit above that.
+  const limits = [process.constrainedMemory(), ...parentLimitFiles().map(readText).map(Number)];
+  // No limit shows as 0, as "max", or as a huge number that is not a safe integer.
+  return Math.min(...limits.filter((bytes) => bytes > 0 && Number.isSafeInteger(bytes)));
+}
+
+function parentLimitFiles(): string[] {
+  const groups = readText("/proc/self/cgroup");
+  const v1 = /^\d+:(?:[^:]*,)?memory(?:,[^:]*)?:(.*)$/mu.exec(groups)?.[1];
+  const names = (v1 ?? /^0::(.*)$/mu.exec(groups)?.[1] ?? "").split("/");
+  const parents = names.slice(1).map((_, depth) => names.slice(0, depth + 1).join("/"));
+  return parents.flatMap((parent) =>
+    v1 === undefined
+      ? [`/sys/fs/cgroup${parent}/memory.max`, `/sys/fs/cgroup${parent}/memory.high`]
+      : `/sys/fs/cgroup/memory${parent}/memory.limit_in_bytes`,
+  );
+}
+
+/** Empty if the file cannot be read, as on a system without cgroups. */
+function readText(path: string): string {
+  try {
+    return readFileSync(path, "utf8");
+  } catch {
+    return "";
+  }
 }
 
 /** The most memory that this process can get: its limit, or else the machine's. */

@@ -60,7 +60,7 @@ test("store quota: the node logs when it lowers the default quota, and warns whe
   assert.match(notice(512, { "store-max-bytes": 300 * MIB }), /^warn .* lower --store-max-bytes/u);
 });
 
-test("default quota: the daemon reads its memory limit from cgroup v1 and v2, or else takes the machine's memory", (t) => {
+test("default quota: the daemon reads its memory limit from its cgroup or a parent, in v1 and v2, or else takes the machine's memory", (t) => {
   const unshare = ["--map-root-user", "--mount"];
   if (spawnSync("unshare", [...unshare, "true"]).status !== 0) {
     t.skip("unshare cannot create a mount namespace here");
@@ -72,6 +72,15 @@ test("default quota: the daemon reads its memory limit from cgroup v1 and v2, or
   const layouts = [
     ["0::/pod\n", "pod", "memory.max", "memory.high"],
     ["4:memory:/pod\n0::/\n", "memory/pod", "memory.limit_in_bytes", "memory.soft_limit_in_bytes"],
+    ["0::/pod/apps/node\n", "pod", "memory.max", "memory.high"],
+    ["0::/pod/node\n", "pod", "memory.high", "memory.max"],
+    ["0::/node\n", "", "memory.max", "memory.high"],
+    [
+      "4:memory:/pod/node\n0::/\n",
+      "memory/pod",
+      "memory.limit_in_bytes",
+      "memory.soft_limit_in_bytes",
+    ],
   ] as const;
   for (const [membership, group, hard, soft] of layouts) {
     // In its own mount namespace, the daemon sees these files in place of the kernel's.
