@@ -26,8 +26,8 @@ export interface NodeOptions {
   readonly join?: boolean;
   /**
    * A backup from which to create the cluster, if the members have no data. Give it to at least one
-   * member, and start the others with the setting `auto-join`. A node whose existing data did not
-   * come from this backup refuses to start. Remove the option after the restore.
+   * member, and start the others with the setting `auto-join`. Once the restore has finished,
+   * the option is refused, as `bootstrap` is.
    */
   readonly restoreFrom?: string;
   /** Your own state machine, which all members run alongside the key-value store. */

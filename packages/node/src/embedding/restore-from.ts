@@ -9,7 +9,12 @@ import { systemStack } from "@quorate/wire/net";
 import { ConfigError } from "../config/config-error.ts";
 import type { NodeConfig } from "../config/node-config.ts";
 import type { QuorateServer } from "../server/server.ts";
-import { isBootstrapped, readSeal } from "../storage/index.ts";
+import {
+  isBootstrapped,
+  isRestoreUnfinished,
+  readSeal,
+  setRestoreUnfinished,
+} from "../storage/index.ts";
 
 /**
  * How long a restore may go without progress. It is long because a deployment may start the members
@@ -33,11 +38,17 @@ export interface RestoreJob {
 
 /**
  * Starts a node that has the option `restoreFrom`. If the node has no data, this restores the
- * cluster from that backup, as `quorate init --from` would. Several members may do that at once. If
- * the node has data, the data must have come from that backup.
- * @throws ConfigError if the backup is unusable, or the cluster has other data.
+ * cluster from that backup, as `quorate init --from` would. Several members may do that at once. Data
+ * is refused, unless an interrupted restore of that backup left it, so that the option cannot stay
+ * in a program.
+ * @throws ConfigError if the backup is unusable, or the node or the cluster has data.
  */
 export async function launchRestored(job: RestoreJob): Promise<QuorateServer> {
+  const { dataDirectory } = job.config;
+  if (holdsData(dataDirectory) && !isRestoreUnfinished(dataDirectory)) {
+    const problem = `${dataDirectory} already holds data, so remove this option. At every start, it would bring the backup back whenever the data is missing`;
+    throw restoreError(problem, HAS_DATA_REMEDY);
+  }
   try {
     const backup = await openBackup(job.path);
     try {
@@ -50,13 +61,16 @@ export async function launchRestored(job: RestoreJob): Promise<QuorateServer> {
   }
 }
 
-/**
- * Starts the node, and restores `backup` if the node has no data. A node in the middle of `quorate
- * recover` counts as having data: `readSeal` finds that command's marker file.
- */
+/** A node in the middle of `quorate recover` has data too: `readSeal` finds that command's marker. */
+function holdsData(directory: string): boolean {
+  return isBootstrapped(directory) || readSeal(directory) !== null;
+}
+
+/** Starts the node, and restores `backup` if the node has no data. */
 async function launchFrom(backup: UploadSource, job: RestoreJob): Promise<QuorateServer> {
   const { config } = job;
-  const hasData = isBootstrapped(config.dataDirectory) || readSeal(config.dataDirectory) !== null;
+  const hasData = holdsData(config.dataDirectory);
+  setRestoreUnfinished(config.dataDirectory, true);
   const controller = new AbortController();
   const { signal } = controller;
   const abortWith = (error: unknown): null => {
@@ -81,6 +95,12 @@ async function launchFrom(backup: UploadSource, job: RestoreJob): Promise<Quorat
         HAS_DATA_REMEDY,
       ),
     );
+  }
+  try {
+    const isInterrupted = signal.aborted && holdsData(config.dataDirectory);
+    if (!isInterrupted) setRestoreUnfinished(config.dataDirectory, false);
+  } catch (error) {
+    abortWith(error);
   }
   if (server !== null && !signal.aborted) return server;
   await server?.stop();

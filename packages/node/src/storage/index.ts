@@ -10,6 +10,7 @@ export {
   markReplaced,
   replacedError,
 } from "./directory/replaced-directory.ts";
+export { isRestoreUnfinished, setRestoreUnfinished } from "./directory/restore-marker.ts";
 export { readSeal, SealedDirectory, sealStoreOf } from "./sealed-directory.ts";
 export type { DirectoryListener } from "./contracts/directory-listener.ts";
 export type { OpenStorageOptions } from "./open-storage.ts";

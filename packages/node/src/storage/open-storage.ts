@@ -12,7 +12,12 @@ import { removeUnfinishedBootstraps } from "./directory/bootstrap-directory.ts";
 import { checkDirectory } from "./directory/check-directory.ts";
 import type { DirectoryListener } from "./contracts/directory-listener.ts";
 import { DirectoryGuard } from "./failures/directory-guard.ts";
-import { DirectoryLock, explainLockedDirectory, readLock } from "./directory/directory-lock.ts";
+import {
+  DirectoryLock,
+  explainLockedDirectory,
+  readLock,
+  requireNoHolder,
+} from "./directory/directory-lock.ts";
 import { findAndPruneSnapshots } from "./snapshot/find-snapshots.ts";
 import { SnapshotPrefetcher } from "./snapshot/snapshot-prefetcher.ts";
 import { DATABASE_FILE, SNAPSHOTS_FOLDER } from "./contracts/schema.ts";
@@ -56,6 +61,7 @@ export interface OpenStorageOptions {
 export async function openStorage(options: OpenStorageOptions): Promise<SqliteStorage> {
   const directory = resolve(options.directory);
   checkDirectory(directory);
+  await requireNoHolder(directory);
   removeUnfinishedBootstraps(directory);
   for (let attempt = 1; ; attempt += 1) {
     try {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import * as fs from "node:fs";
+import fs from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { GENEROUS_MS } from "@quorate/testkit/eventually";
@@ -8,6 +8,7 @@ import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import type { Application, NodeOptions } from "../../src/embedding/index.ts";
 import { startCluster, startNode } from "../../src/embedding/index.ts";
 import { simBackup } from "../../../sim/src/founding/sim-backup.ts";
+import { mockBuiltin, systemError } from "../storage/system-faults.ts";
 
 const LONG_TIMEOUT = { timeoutMs: GENEROUS_MS };
 
@@ -33,6 +34,8 @@ async function soleMember(folder: string): Promise<NodeOptions> {
   const [port] = await freePorts(1);
   return { id: "a", members: { a: `127.0.0.1:${port}` }, dataDirectory: join(folder, "a") };
 }
+
+const HAS_DATA = /restoreFrom: .* already holds data, so remove this option/u;
 
 test("restoreFrom: restores keys, leases and application state, but not key history or sessions", async (t) => {
   const restoreFrom = join(temporaryFolder(t), "backup.snap");
@@ -100,7 +103,7 @@ test("restoreFrom: when the backup needs an application or a cluster key that th
   assert.equal(node.status().security?.isAuthEnabled, true);
 });
 
-test("restoreFrom: when a restored node restarts, it keeps the writes made since the restore and refuses a different backup", async (t) => {
+test("restoreFrom: is refused once the restore has finished, but finishes one that was interrupted", async (t) => {
   const folder = temporaryFolder(t);
   const [monday = "", tuesday = ""] = ["monday", "tuesday"].map((day) => {
     fs.writeFileSync(join(folder, day), simBackup({ day }).bytes);
@@ -117,7 +120,9 @@ test("restoreFrom: when a restored node restarts, it keeps the writes made since
   await first.client.put("later", "1", LONG_TIMEOUT);
   await first.stop();
 
-  await assert.rejects(startNode({ ...options, restoreFrom: tuesday }), /not from this backup/u);
+  for (const restoreFrom of [monday, tuesday, join(folder, "deleted")]) {
+    await assert.rejects(startNode({ ...options, restoreFrom }), HAS_DATA);
+  }
   // As after a crash between the creation of raft.db and the move of the first state.
   const staged = join(options.dataDirectory, "restoring");
   fs.mkdirSync(staged);
@@ -128,6 +133,30 @@ test("restoreFrom: when a restored node restarts, it keeps the writes made since
   await using second = await startNode({ ...options, restoreFrom: monday });
   assert.notEqual((await second.client.get("later", LONG_TIMEOUT)).found, null);
   assert.ok(!fs.existsSync(staged));
+  await second.stop();
+  await assert.rejects(startNode({ ...options, restoreFrom: monday }), HAS_DATA);
+});
+
+test("restoreFrom: a start that fails after the data is in place can be repeated, with the same backup only", async (t) => {
+  const folder = temporaryFolder(t);
+  const [restoreFrom, other] = [join(folder, "monday"), join(folder, "tuesday")];
+  fs.writeFileSync(restoreFrom, simBackup({ day: "monday" }).bytes);
+  fs.writeFileSync(other, simBackup({ day: "tuesday" }).bytes);
+  const options = { ...(await soleMember(folder)), restoreFrom };
+  const { rmSync } = fs;
+  let isBroken = true;
+  mockBuiltin(t, fs, "rmSync", (path, how) => {
+    const hasData = fs.existsSync(join(options.dataDirectory, "raft.db"));
+    if (isBroken && hasData && String(path).endsWith("waiting.db")) throw systemError("EIO");
+    rmSync(path, how);
+  });
+  await assert.rejects(startNode(options), /waiting\.db/u);
+  isBroken = false;
+  await assert.rejects(startNode({ ...options, restoreFrom: other }), /not from this backup/u);
+  await using node = await startNode(options);
+  assert.equal((await node.client.get("day", LONG_TIMEOUT)).found?.text(), "monday");
+  await node.stop();
+  await assert.rejects(startNode(options), HAS_DATA);
 });
 
 test("restoreFrom: a backup must fit in the memory limit, but may be above the quota", async (t) => {

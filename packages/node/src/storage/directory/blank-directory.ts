@@ -13,7 +13,7 @@ import { damaged, fromSystemError, isLocked, StorageError } from "../failures/st
 import { bootstrapDirectory, requireEmpty } from "./bootstrap-directory.ts";
 import { isBootstrapped, requireNoOrphanedFiles } from "./check-directory.ts";
 import { DirectoryGuard } from "../failures/directory-guard.ts";
-import { DirectoryLock, explainLockedDirectory } from "./directory-lock.ts";
+import { DirectoryLock, explainLockedDirectory, requireNoHolder } from "./directory-lock.ts";
 import { adoptStagedRestore, RESTORE_FOLDER, StagedRestore } from "./staged-restore.ts";
 
 /**
@@ -100,6 +100,7 @@ export class BlankDirectory implements WaitingDirectory {
       // Check write permission first. A newly created volume is owned by root, and SQLite's error
       // would not say that permissions are the problem.
       fs.accessSync(directory, fs.constants.W_OK);
+      await requireNoHolder(directory);
       database = new SqliteDatabase(join(directory, WAITING_FILE), { timeout: 0 });
       database.pragma("locking_mode = EXCLUSIVE");
       // By default, SQLite deletes its journal by path on closing. If a volume has been mounted

@@ -8,7 +8,12 @@ import { makeDurableFolder, syncFolder } from "@quorate/wire/files";
 
 import { assert } from "../../raft/index.ts";
 import { writeNewDatabase } from "../log/new-database.ts";
-import { DATABASE_FILE, FORMAT_FIRST_RELEASE, UNFINISHED_SUFFIX } from "../contracts/schema.ts";
+import {
+  DATABASE_FILE,
+  FORMAT_FIRST_RELEASE,
+  RESTORE_MARKER_FILE,
+  UNFINISHED_SUFFIX,
+} from "../contracts/schema.ts";
 import { errorCode, fromSystemError, StorageError } from "../failures/storage-error.ts";
 import type { DirectoryIdentity, PeerIdentity } from "../contracts/thread-messages.ts";
 import { findSystemCause } from "../log/write-probe.ts";
@@ -19,7 +24,7 @@ const UNFINISHED_DATABASE_PREFIX = `${DATABASE_FILE}${UNFINISHED_SUFFIX}`;
  * Directory entries that are ignored when checking that a directory is empty. File systems create
  * `lost+found` in a new volume, and the manual tells operators to move old data there.
  */
-const IGNORED_NAMES: readonly string[] = ["lost+found"];
+const IGNORED_NAMES: readonly string[] = ["lost+found", RESTORE_MARKER_FILE];
 
 /**
  * The name of the folder that bin/compile-cache.js creates in the user's cache directory, before a

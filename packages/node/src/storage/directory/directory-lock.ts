@@ -27,22 +27,21 @@ export interface LockHolder {
 
 /**
  * The result of connecting to a directory's lock socket. `silent`: a process holds the lock but
- * does not reply, because it is paused, is stuck, or belongs to another user. `free`: no process is
- * listening.
+ * does not reply, because it is paused or stuck. `unknown`: the socket cannot be asked, as when it
+ * belongs to another user. `free`: no process is listening.
  */
 export type LockState =
   | { readonly kind: "held"; readonly holder: LockHolder }
-  | { readonly kind: "silent" }
+  | { readonly kind: "silent" | "unknown" }
   | { readonly kind: "free" };
 
 /**
  * A unix socket that tells other processes who has a data directory open. It replies to each
  * connection with one line of JSON.
  *
- * The socket does not stop a second process from opening the directory. SQLite's lock on the
- * database file does, and the kernel releases that lock when its holder dies. Only the holder of
- * SQLite's lock creates or removes the socket, so a dead process's socket can be replaced without a
- * race.
+ * SQLite's lock on the database file decides which of two starting processes gets the directory,
+ * and the kernel releases that lock when its holder dies. Only the holder of SQLite's lock creates
+ * or removes the socket, so a dead process's socket can be replaced without a race.
  */
 export class DirectoryLock {
   readonly #server: Server;
@@ -111,12 +110,11 @@ function lockSocketPath(directory: string): string {
   return `/tmp/quorate-${hash}.lock`;
 }
 
-/**
- * Whether the connection error shows that nobody holds the lock. After any other error, there may
- * be a holder that this process is not allowed to contact.
- */
-function isNoListenerError(error: Error): boolean {
-  return ["ENOENT", "ECONNREFUSED"].includes(errorCode(error) ?? "");
+/** What a connection error shows about the lock. EAGAIN means that a listener's queue is full. */
+function stateAfter(error: Error): LockState {
+  const code = errorCode(error);
+  if (code === "ENOENT" || code === "ECONNREFUSED") return { kind: "free" };
+  return { kind: code === "EAGAIN" ? "silent" : "unknown" };
 }
 
 /** Finds out which process has a directory open. Takes 500 ms if the holder does not reply. */
@@ -136,13 +134,26 @@ export function readLock(directory: string): Promise<LockState> {
       if (text.length > REPLY_MAX_CHARACTERS) settle({ kind: "silent" });
     });
     socket.on("end", () => settle(parseReply(text)));
-    socket.on("error", (error) => settle({ kind: isNoListenerError(error) ? "free" : "silent" }));
+    socket.on("error", (error) => settle(stateAfter(error)));
   });
+}
+
+/**
+ * Call before opening a database of the directory. SQLite's lock is not enough: a program that
+ * embeds a node loses it whenever it closes the database's file, as after copying the directory.
+ * @throws StorageError `locked`.
+ */
+export async function requireNoHolder(directory: string): Promise<void> {
+  const state = await readLock(directory);
+  if (state.kind === "held" || state.kind === "silent") throw lockedError(directory, state);
 }
 
 /** The error for a directory whose database is locked by another process. */
 export async function explainLockedDirectory(directory: string): Promise<StorageError> {
-  const state = await readLock(directory);
+  return lockedError(directory, await readLock(directory));
+}
+
+function lockedError(directory: string, state: LockState): StorageError {
   if (state.kind === "held") {
     const { nodeId, clusterId, pid } = state.holder;
     return directoryInUseError(
@@ -151,7 +162,7 @@ export async function explainLockedDirectory(directory: string): Promise<Storage
       "Stop that node first, or give this one its own directory",
     );
   }
-  if (state.kind === "silent") {
+  if (state.kind !== "free") {
     return directoryInUseError(
       directory,
       "is in use by a node that does not answer; it may be paused (SIGSTOP), or run by another user",
