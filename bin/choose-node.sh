@@ -1,7 +1,9 @@
 # Sourced by the programs beside it, with their folder in $here and what they ask of Node.js in
 # $node_flags: becomes a Node.js that is new enough, and lets it run the same file. `exec` keeps the
 # process: signals, exit codes, the terminal and every byte of the arguments stay as they are.
-# docs/guides/installing.md has the order, and pinned-node.txt a line for each platform.
+# It takes QUORATE_NODEJS, or else the first that is new enough of: an npm package of Node.js in a
+# node_modules above, the first node on the PATH that runs, and the private copy, which it downloads
+# if need be. pinned-node.txt has a line for each platform.
 
 # A file can be executable and still not run: a build for glibc on Alpine, for example.
 # The minimum is also in start.js.
