@@ -75,7 +75,8 @@ export class FilmEditor implements Film {
 
   /**
    * Checks Raft's five properties on every run that the film shows. Adds a step for each run that
-   * violates one, with that run's logs, and one step for all other runs.
+   * violates one, with that run's logs, and one step for all other runs. A recovery begins a new
+   * run, so nothing is checked across it.
    * @returns the violations by real nodes
    */
   showProperties(): string[] {
