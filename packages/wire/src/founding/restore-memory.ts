@@ -1,8 +1,8 @@
 const MIB = 1024 * 1024;
 
 /*
- * Constants of the memory estimate in docs/guides/restore.md. The per-key overhead is small,
- * because a backup's size already covers most of a key's memory.
+ * Constants of the memory estimate. The per-key overhead is small, because a backup's size already
+ * covers most of a key's memory.
  */
 const BASE_BYTES = 224 * MIB;
 const SIZE_FACTOR = 1.125;
