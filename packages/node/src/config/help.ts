@@ -69,10 +69,10 @@ Signals:
 Exit codes:
   0    stopped normally
   2    invalid configuration
-  9    the port or data directory is unavailable, or belongs to another node or cluster
+  9    the port or data directory is unavailable, belongs to another node or cluster, or was replaced
   70   internal error (a bug), or your state machine failed
-  74   the data directory is damaged or inaccessible, or the log file cannot be opened
+  74   the data directory is damaged or inaccessible, or the log file or SQLite cannot be opened
   75   the disk is full, or the node's address or host name is not this machine's yet
-  134  (SIGABRT) a disk write failed
+  134  (SIGABRT) a disk write failed; check the disk before a restart
 `);
 }
