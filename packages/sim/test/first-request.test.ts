@@ -1,5 +1,5 @@
 /*
- * Counts the round trips that docs/guides/operating.md lists for a new client. The simulator has no
+ * Counts the round trips that docs/internals/profiling.md lists for a new client. The simulator has no
  * TLS handshake, so these are the counts without TLS.
  */
 import assert from "node:assert/strict";
