@@ -12,19 +12,20 @@ test("README: a write survives the leader, whose term, vote and log are on its d
   const quorate = await LocalQuorate.prepare(context);
   const shell = new ManualShell(context, quorate);
   await quorate.up();
-  // Transcripts are listed first, but this one comes last on the page.
-  const [inspect, ...steps] = shellExamplesOf("README.md#Kill the leader");
-  assert.ok(inspect !== undefined);
   let output = "";
-  for (const { command } of [...steps, inspect]) {
+  for (const { command, printed } of shellExamplesOf("README.md#Kill the leader")) {
     const { code, stdout, stderr } = await shell.run(command);
     assert.equal(code, 0, `${command}\n${stdout}${stderr}`);
     output += stdout + stderr;
+    // The page shows the beginning of some lines. Ids and times differ with each run.
+    for (const line of String(printed).trim().split("\n")) {
+      const pattern = line
+        .replaceAll(/[().]/gu, "\\$&")
+        .replaceAll(/\d+ ms|\d+/gu, "[\\d.]+(?: m?s)?");
+      assert.match(stdout + stderr, new RegExp(`^${pattern}`, "mu"));
+    }
   }
   assert.match(output, /Killed (n\d) [^]*^world\nnode +\1 [^]*voted for \1$/mu);
-  for (const line of String(inspect.printed).trim().split("\n")) {
-    assert.match(output, new RegExp(`^${line.replaceAll(/\d+/gu, "\\d+")}$`, "mu"));
-  }
 });
 
 test("README: the client example writes and reads a key, twice in a row", async (context) => {
