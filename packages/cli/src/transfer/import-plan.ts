@@ -1,6 +1,7 @@
 import type { QuorateClient } from "@quorate/client/lib";
 import { textOfBytes, visibleText } from "@quorate/wire/text";
 
+import { valueDiff } from "../keys/value-diff.ts";
 import { jsonBytes, type JsonValue } from "../output/json.ts";
 import type { Printer } from "../output/printer.ts";
 import { formatCount } from "./import-formats.ts";
@@ -18,20 +19,33 @@ type ImportAction = "create" | "change" | "leave";
 
 /** The maximum number of keys listed in a dry run's JSON output. The totals still count every key. */
 const PLAN_KEYS_MAX = 10_000;
+/** With `--diff`, the list also ends once its values have this size. */
+const PLAN_VALUES_MAX_BYTES = 16 * 1024 * 1024;
 
 /** Prints what an import would do with each of its keys. */
 export async function printPlan(
   printer: Printer,
   client: QuorateClient,
   input: AsyncIterable<KeyWithLineNumber>,
-  options: KeyWriterOptions,
+  options: KeyWriterOptions & { readonly diff: boolean },
 ): Promise<ImportOutcome> {
   const counts = { create: 0, change: 0, leave: 0 };
   const keys: JsonValue[] = [];
-  for await (const { key, action } of planImport(client, input, options)) {
+  let listedBytes = 0;
+  for await (const { key, value, action } of planImport(client, input, options)) {
     counts[action] += 1;
     printer.line(`${action.padEnd(7)}${visibleText(textOfBytes(key))}`);
-    if (keys.length < PLAN_KEYS_MAX) keys.push({ key: jsonBytes(key), action });
+    const showsDiff = options.diff && action !== "leave";
+    const before = showsDiff && action === "change" ? await storedValue(client, key) : null;
+    if (printer.format !== "json") {
+      if (showsDiff) printer.line(valueDiff(printer, before, value).join("\n"));
+    } else if (keys.length < PLAN_KEYS_MAX && listedBytes < PLAN_VALUES_MAX_BYTES) {
+      const values = showsDiff
+        ? { value: jsonBytes(value), prevValue: before === null ? null : jsonBytes(before) }
+        : {};
+      keys.push({ key: jsonBytes(key), action, ...values });
+      if (showsDiff) listedBytes += value.length + (before?.length ?? 0);
+    }
   }
   const { create, change, leave } = counts;
   const summary = `would create ${formatCount(create, "key")}, change ${change} and leave ${leave}`;
@@ -40,12 +54,16 @@ export async function printPlan(
   return { summary: `${summary}; nothing was written (--dry-run)`, kind: "ImportPlan", fields };
 }
 
+async function storedValue(client: QuorateClient, key: Buffer): Promise<Uint8Array | null> {
+  return (await client.get(key)).found?.value ?? null;
+}
+
 /** What an import would do with each of `keys`, in their order. It only reads the store. */
 async function* planImport(
   client: QuorateClient,
   keys: AsyncIterable<KeyWithLineNumber>,
   { ifAbsent }: KeyWriterOptions,
-): AsyncGenerator<{ readonly key: Buffer; readonly action: ImportAction }> {
+): AsyncGenerator<KeyWithLineNumber & { readonly action: ImportAction }> {
   const leases = new LeaseChooser(client);
   for await (const input of batchesOf(keys)) {
     const batch = await Promise.all(input.map((key) => leases.choose(key)));
@@ -54,7 +72,7 @@ async function* planImport(
     for (const key of batch) {
       const revision = revisions.get(key);
       const write = revision === 0 ? "create" : "change";
-      yield { key: key.key, action: revision === undefined ? "leave" : write };
+      yield { ...key, action: revision === undefined ? "leave" : write };
     }
   }
 }

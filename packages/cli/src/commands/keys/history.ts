@@ -9,11 +9,11 @@ import { startOfBytes, textOfBytes, visibleText } from "@quorate/wire/text";
 import { type CommandLine, wholeNumberArgument } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
 import { formatTime } from "../../input/parse-time.ts";
-import { lineDiff } from "../../keys/line-diff.ts";
 import type { KeySelection, RangeFlags } from "../../keys/range-argument.ts";
 import { addRangeArguments, parseKeySelection } from "../../keys/range-argument.ts";
 import { previousRecordFields, recordFields } from "../../keys/record-json.ts";
 import { hexText } from "../../keys/record-printer.ts";
+import { linesOfValue, valueDiff } from "../../keys/value-diff.ts";
 import { jsonBytes, jsonCount } from "../../output/json.ts";
 import type { Printer } from "../../output/printer.ts";
 import type { TableColumn } from "../../output/table.ts";
@@ -53,7 +53,6 @@ const COLUMNS: readonly TableColumn[] = [
 const TABLE_MAX_ROWS = 500;
 const TABLE_MAX_CHARACTERS: number = 1024 * 1024;
 const SHOWN_VALUE_BYTES = 80;
-const DIFF_TONES = { "-": "bad", "+": "good", " ": "dim", "…": "dim" } as const;
 
 type Changes = AsyncIterable<HistoryChange>;
 /** A key's record before a change. Null if the key did not exist. */
@@ -179,19 +178,14 @@ async function recordAt(
 }
 
 function diffLines(printer: Printer, change: HistoryChange, previous: PreviousRecord): string[] {
-  const { paint, isHex } = printer;
+  const { paint } = printer;
   const heading = paint("strong", changeCells(printer, change).join("  "));
-  const linesOf = (value: Uint8Array): string[] =>
-    isHex ? [hexText(value)] : textOfBytes(value).split("\n");
-  const newLines = change.type === "put" ? linesOf(change.value) : [];
+  const value = change.type === "put" ? change.value : null;
   if (previous === "compacted") {
-    const lines = newLines.map((text) => `  ${visibleText(text)}`);
+    const lines = linesOfValue(printer, value).map((text) => `  ${visibleText(text)}`);
     return [heading, paint("dim", "(the previous value is compacted)"), ...lines];
   }
-  const lines = lineDiff(previous === null ? [] : linesOf(previous.value), newLines).map(
-    ({ sign, text }) => paint(DIFF_TONES[sign], `${sign} ${visibleText(text)}`),
-  );
-  return lines.length === 0 ? [heading, paint("dim", "(the same value)")] : [heading, ...lines];
+  return [heading, ...valueDiff(printer, previous?.value ?? null, value)];
 }
 
 function changeCells(
