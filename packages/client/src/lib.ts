@@ -10,5 +10,6 @@ export * from "./index.ts";
 export { raiseRevision } from "./backup/raise-revision.ts";
 export { readEntries, saveBackupWithHistory } from "./backup/read-entries.ts";
 export { isLockKey } from "./locks/lock-key.ts";
-export { systemPlatform } from "./runtime/client-platform.ts";
+export { busiestClients, listFolders } from "./recipes/overview.ts";
+export { processName, systemPlatform } from "./runtime/client-platform.ts";
 export { abandonLease } from "./store/lease.ts";

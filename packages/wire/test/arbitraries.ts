@@ -32,6 +32,7 @@ import { HELLO_REFUSAL_CODES, NODE_EVENT_KINDS, REQUEST_ERROR_CODES } from "../s
  */
 import type { Shape } from "./arbitrary-values.ts";
 import { foundingMessages } from "./founding-arbitraries.ts";
+import { overviewMessages } from "./overview-arbitraries.ts";
 import { foundersOf, withLineage, replaces } from "./arbitrary-lineage.ts";
 import { revisionMessages } from "./arbitrary-revisions.ts";
 import { recoveryMessages } from "./arbitrary-recovery.ts";
@@ -590,14 +591,6 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
     line: bytes(64),
   }),
   ...backupMessages,
-  Measure: message("Measure", { requestId: integer, durationMs: measure }),
-  MeasureReply: message("MeasureReply", {
-    requestId: integer,
-    wallMs: measure,
-    loopDelayMaxMs: orNull(measure),
-    syncP50Ms: orNull(measure),
-    syncMaxMs: orNull(measure),
-  }),
   Status: fc.oneof(
     message("Status", { requestId: integer }),
     message("Status", { requestId: integer, member: identifier }),
@@ -690,6 +683,7 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
     changes: fc.array(record({ kv: keyRecord, timeMs: orNull(integer), user: orNull(name) }), few),
     rest: orNull(historyCursor),
   }),
+  ...overviewMessages,
   RevisionAt: message("RevisionAt", { requestId: integer, timeMs: integer }),
   RevisionAtReply: message("RevisionAtReply", { requestId: integer, revision: integer }),
   Txn: message("Txn", { requestId: integer, session: orNull(sessionOperation), transaction }),

@@ -30,7 +30,9 @@ export class RecordPrinter {
     await this.#add(Buffer.from(text));
   }
 
-  async key(key: Uint8Array): Promise<void> {
+  /** @param columns This program's own text, which precedes the key on its line. */
+  async key(key: Uint8Array, columns = ""): Promise<void> {
+    if (columns !== "") this.#chunks.push(Buffer.from(columns));
     await this.#add(this.#format(key, visibleText));
   }
 

@@ -5,10 +5,16 @@ import { connect } from "../connection/connect.ts";
 import type { CommandContext } from "../input/context.ts";
 import { resolveTarget } from "./resolve-target.ts";
 
+interface RequestSettings {
+  readonly isWrite: boolean;
+  /** Default: "quorate". */
+  readonly clientName?: string;
+}
+
 /** Sends a request to the selected cluster. On failure, queries the nodes to explain the error. */
 export function sendRequest<T>(
   context: CommandContext,
-  request: { readonly isWrite: boolean },
+  request: RequestSettings,
   send: (client: QuorateClient) => Promise<T>,
 ): Promise<T> {
   return sendRequestTo(context, resolveTarget(context), request, send);
@@ -18,13 +24,14 @@ export function sendRequest<T>(
 export async function sendRequestTo<T>(
   context: CommandContext,
   target: Target,
-  request: { readonly isWrite: boolean },
+  request: RequestSettings,
   send: (client: QuorateClient) => Promise<T>,
 ): Promise<T> {
   const { givenTimeoutMs } = context.options;
   const client = connect({
     endpoints: [...target.endpoints],
     isInteractive: true,
+    ...(request.clientName === undefined ? {} : { clientName: request.clientName }),
     // Require the local cluster's id. If that cluster is stopped, another cluster may be listening
     // on its ports.
     ...(target.cluster === null ? {} : { clusterId: target.cluster.file.clusterId }),

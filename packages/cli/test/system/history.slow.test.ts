@@ -90,10 +90,10 @@ test("the history, del and revert commands work against a real node", async (con
     );
     assert.match(await show("escape"), /▸ b /u);
     for (const count of [100, 1100]) {
-      await Promise.all(Array.from({ length: count }, (_, at) => client.put(`a/${at}`, "")));
+      await Promise.all(Array.from({ length: count }, (_, at) => client.put(`a-${at}`, "")));
       assert.match(await show(), /▸ b /u);
     }
-    await run("del", "a/", "--prefix");
+    await run("del", "a-", "--prefix");
   });
 
   await context.test("del: prints an undo command on a terminal, but not in a pipe", async () => {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { hostname } from "node:os";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 
@@ -74,7 +75,7 @@ test("lock --wait", async (context) => {
       assert.partialDeepStrictEqual(JSON.parse(stderr), {
         code: "checkFailed",
         exitCode: 8,
-        what: 'the lock "l" is held by another client',
+        what: `the lock "l" is held by another client: ${hostname().slice(0, 56)}:${process.pid}`,
       });
     }
     assert.deepEqual([existsSync(ran), await queueLength(), await leaseCount()], [false, 1, 1]);

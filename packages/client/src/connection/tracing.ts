@@ -47,7 +47,7 @@ export interface RequestEndMessage extends RequestStartMessage {
 
 /** The message of the channel `quorate:connection`. */
 export interface ConnectionMessage {
-  /** The client's `clientName` option, which defaults to "client". */
+  /** The client's `clientName` option, which defaults to `host:pid`. */
   readonly clientName: string;
   /** `host:port`. */
   readonly endpoint: string;

@@ -31,6 +31,7 @@ export function namespaceDependencies(
   const prefix = new KeyPrefix(rawPrefix);
   const calls = new PrefixedCalls(parent.calls, prefix);
   return {
+    clientName: parent.clientName,
     calls,
     reads: new Reads(calls),
     writes: new Writes(calls, parent.writes.ttlLeases),

@@ -21,9 +21,9 @@ import type { KeyPrefix } from "./key-prefix.ts";
 
 /**
  * The types of request that access keys. Watches are excluded: they are streams, and namespace.ts
- * translates their ranges and events.
+ * translates their ranges and events. Only the command line lists folders, in no namespace.
  */
-type KeyRequestType = Exclude<RequestWith<{ permission: "keys" }>["type"], "Watch">;
+type KeyRequestType = Exclude<RequestWith<{ permission: "keys" }>["type"], "Watch" | "Folders">;
 
 /** The field types that cannot contain a key. Keys are byte arrays. */
 type Keyless = string | number | boolean | null | undefined | readonly string[] | SessionOperation;

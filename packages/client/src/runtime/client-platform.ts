@@ -9,6 +9,8 @@ export interface ClientPlatform {
   readonly random: () => number;
   /** Returns a unique id for this client instance. */
   readonly newBootId: () => string;
+  /** The default of `clientName`. */
+  readonly processName?: () => string;
   /**
    * Time since the machine started, in ms. Unlike `stack.nowMs`, it includes the time for which the
    * machine was suspended.
@@ -43,6 +45,7 @@ export const systemPlatform: ClientPlatform = {
   random: () => Math.random(),
   // The id needs no cryptographic strength, and loading `node:crypto` takes longer than a request.
   newBootId: () => `${process.pid}-${randomBase36()}${randomBase36()}`,
+  processName,
   uptimeMs: () => {
     try {
       return process.getBuiltinModule("node:os").uptime() * 1000;
@@ -60,18 +63,21 @@ interface DenoGlobal {
   readonly Deno?: { readonly permissions: { querySync(what: object): { readonly state: string } } };
 }
 
-/**
- * Reads an environment variable. Under Deno it checks the permission first, because Deno would
- * otherwise prompt or throw.
- */
+/** Without a permission, Deno would prompt or throw. */
+function isPermitted(what: object): boolean {
+  const permission = (globalThis as DenoGlobal).Deno?.permissions.querySync(what);
+  return permission === undefined || permission.state === "granted";
+}
+
 function environmentVariable(variable: string): string | undefined {
-  const permission = (globalThis as DenoGlobal).Deno?.permissions.querySync({
-    name: "env",
-    variable,
-  });
-  return permission === undefined || permission.state === "granted"
-    ? process.env[variable]
-    : undefined;
+  return isPermitted({ name: "env", variable }) ? process.env[variable] : undefined;
+}
+
+/** `host:pid`. A long host name is cut, so that the pid is within a name's 64 characters. */
+export function processName(): string {
+  const mayAsk = isPermitted({ name: "sys", kind: "hostname" });
+  const host = mayAsk ? process.getBuiltinModule("node:os").hostname() : "client";
+  return `${host.slice(0, 56)}:${process.pid}`;
 }
 
 /** Returns about 52 random bits as text. */

@@ -37,6 +37,7 @@ import type { Lease } from "./state/lease-table.ts";
 import type { PartSelection, SelectedPart } from "./mvcc/range-reader.ts";
 import { selectPart } from "./mvcc/range-reader.ts";
 import { RangeView, type ViewListener } from "./mvcc/range-view.ts";
+import { type FolderPage, type FolderSelection, foldPage } from "./mvcc/folders.ts";
 import { checkRevision } from "./mvcc/revision-check.ts";
 import { ReplySizeEstimator } from "./reply-size.ts";
 import { KvSnapshotError } from "./encoding/snapshot-error.ts";
@@ -352,6 +353,14 @@ export class KvStateMachine implements StateMachine<KvResult> {
     const refusal = checkRevision(this.#state, revision);
     if (refusal !== null) return refusal;
     return selectPart(this.#state.versions, selection, revision === 0 ? this.revision : revision);
+  }
+
+  /** Like {@link readRange}, with the keys folded at `/`. */
+  readFolders(selection: FolderSelection, revision: number): FolderPage | StoreRefusal {
+    return (
+      checkRevision(this.#state, revision) ??
+      foldPage(this.#state.versions, selection, revision === 0 ? this.revision : revision)
+    );
   }
 
   /** Reads the recorded changes. Valid until a snapshot is restored. */

@@ -13,6 +13,7 @@ import { cacheStatus, Subscription } from "../reports/subscription.ts";
 import type { AccessControl } from "./access/access-control.ts";
 import { reducedStatus } from "./access/reduced-status.ts";
 import type { BackupRequests } from "./backup/backup-requests.ts";
+import type { ClientActivity } from "./client-activity.ts";
 import { errorReply } from "./error-reply.ts";
 import type { Forwarder } from "./forwarding/forwarder.ts";
 import type { ServiceDependencies } from "./member-parts.ts";
@@ -56,6 +57,8 @@ type ReplyCallback = (reply: ClientReply) => void;
  */
 export class NodeService {
   readonly access: AccessControl;
+  /** Front ends count each request here, under the name that it has in their protocol. */
+  readonly clientActivity: ClientActivity;
   /**
    * Reports whether this member has stopped applying committed entries. While that lasts, front
    * ends must end their watches.
@@ -74,6 +77,7 @@ export class NodeService {
   constructor(node: Dependencies) {
     this.#node = node;
     this.access = node.access;
+    this.clientActivity = node.router.clientActivity;
     this.progress = node.progress;
     this.#replyMemory = new ReplyMemory(node);
     this.#watches = new WatchRequests(node.watches, node.store);

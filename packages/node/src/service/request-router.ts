@@ -1,16 +1,10 @@
-import type {
-  ClientReply,
-  GetRequest,
-  NodeId,
-  RangeRequest,
-  RequestAnsweredBy,
-  RequestId,
-} from "@quorate/wire";
+import type { ClientReply, NodeId, RequestAnsweredBy, RequestId } from "@quorate/wire";
 import { CLIENT_REQUESTS } from "@quorate/wire";
 import type { AccessControl } from "./access/access-control.ts";
 import { AccessRequests } from "./access/access-requests.ts";
 import { changeMembers, finishUpgrade, moveLeader, setFaults } from "./admin-requests.ts";
 import type { BackupRequests } from "./backup/backup-requests.ts";
+import { ClientActivity } from "./client-activity.ts";
 import { errorReply } from "./error-reply.ts";
 import type { Forwarder } from "./forwarding/forwarder.ts";
 import type { ServiceDependencies } from "./member-parts.ts";
@@ -23,7 +17,7 @@ import { conflictRefusal, type RecoveryHandler } from "./recovery-handler.ts";
 import { QueryRequests } from "./reads/query-requests.ts";
 import { ReadPacer } from "./reads/read-pacer.ts";
 import { ReadRequests } from "./reads/read-requests.ts";
-import type { ScheduleRead } from "./reads/read-requests.ts";
+import type { ReadRequest, ScheduleRead } from "./reads/read-requests.ts";
 import type { Refusal } from "./refusal.ts";
 import { CommandEvaluator } from "./state-machine/command-evaluator.ts";
 import { StoreQuota } from "./writes/store-quota.ts";
@@ -55,6 +49,7 @@ type Handler<Request> = (request: Request, done: Done, context: RequestContext) 
 
 /** Dispatches authorized requests that have one reply: reads to the store, writes to the log. */
 export class RequestRouter {
+  readonly clientActivity: ClientActivity = new ClientActivity(() => this.#node.wallMs());
   readonly #node: Dependencies;
   readonly #reads: ReadRequests;
   readonly #queries: QueryRequests;
@@ -96,6 +91,7 @@ export class RequestRouter {
       done({ code: "stopping", message: `${this.#node.identity.nodeId} is not sealed` }),
     SetFaults: (request, done) => setFaults(this.#node, request, done),
     Range: (request, done, context) => this.#read(request, done, context),
+    Folders: (request, done, context) => this.#read(request, done, context),
     History: (request, done, context) =>
       this.#reads.readHistory(request, done, this.#createReadScheduler(request, done, context)),
     RevisionAt: (request, done, context) =>
@@ -118,6 +114,12 @@ export class RequestRouter {
     ReadLog: (request, done) => done(this.#node.debugRequests.readLog(request)),
     ReadTrace: (request, done) => done(this.#node.debugRequests.readTrace(request)),
     Measure: (request, done) => this.#node.debugRequests.measure(request, done),
+    BusiestClients: ({ requestId }, done) =>
+      done({
+        type: "BusiestClientsReply",
+        requestId,
+        clients: this.clientActivity.busiest(),
+      }),
     OpenBackup: (request, done, context) => {
       const open = (): void => done(this.#node.backups.open(request, context));
       if (request.isStale) open();
@@ -294,7 +296,7 @@ export class RequestRouter {
     return { code: "stopping", leaderId: driver.view().leaderId };
   }
 
-  #read(request: GetRequest | RangeRequest, done: Done, context: RequestContext): void {
+  #read(request: ReadRequest, done: Done, context: RequestContext): void {
     const countAndReply: Done = (result) => {
       if ("type" in result) this.#node.telemetry.noteRead();
       done(result);

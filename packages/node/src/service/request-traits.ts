@@ -164,6 +164,13 @@ const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<R
     replyBytes: (request, store) => store.replySize().ofRange(request),
     isScan: (request) => !isOneKey(request) || request.revision > 0,
   },
+  Folders: {
+    ...LARGE_READ,
+    actionToAuthorize: ({ key, rangeEnd }) => ({ kind: "range", key, rangeEnd }),
+    pendingBytes: ({ key, rangeEnd }) => READ_OVERHEAD_BYTES + key.length + rangeEnd.length,
+    withCopiedKeys: (request) => ({ ...request, ...copyRange(request) }),
+    isScan: true,
+  },
   History: {
     ...LARGE_READ,
     actionToAuthorize: ({ key, rangeEnd }) => ({ kind: "range", key, rangeEnd }),
@@ -308,6 +315,7 @@ const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<R
   ReadLog: { ...LARGE_READ, audit: "folded", isReplySlowToBuild: true },
   ReadTrace: { ...LARGE_READ, audit: "folded", isReplySlowToBuild: true },
   Measure: READ,
+  BusiestClients: { ...READ, audit: "folded", isReplySlowToBuild: true },
 };
 
 /*

@@ -21,6 +21,7 @@ type Open = "Authenticate" | "Cancel" | "EnableForwarding";
 export const ALLOWED: Readonly<Record<Exclude<ClientRequest["type"], Open>, readonly string[]>> = {
   Get: READERS,
   Range: READERS,
+  Folders: READERS,
   History: READERS,
   RevisionAt: USERS,
   Watch: READERS,
@@ -53,6 +54,7 @@ export const ALLOWED: Readonly<Record<Exclude<ClientRequest["type"], Open>, read
   ReadBackup: ["backup"],
   ReadEntries: ["backup"],
   CloseBackup: ["backup"],
+  BusiestClients: [],
   ReadLog: [],
   ReadTrace: [],
   ChangeAccess: [],

@@ -1,5 +1,5 @@
 /*
- * Random generators for the requests that do not concern the key-value store: those about a
+ * Random generators for the requests that the store's model does not cover: those about folders, a
  * connection, a node, the membership or a custom state machine. These requests can disrupt a
  * cluster, so a workload must opt in to them. Generated addresses are in the reserved domain
  * `.invalid`, so a node cannot connect to them.
@@ -48,6 +48,18 @@ export const CONTROL_REQUEST_GENERATORS: {
     waitMs: random.pick([0, 1, 100]),
   }),
   Measure: (random) => ({ durationMs: drawWholeNumber(random) }),
+  Folders: (random) => ({
+    key: Buffer.from(random.pick(["", "\0", "k", "k/"])),
+    rangeEnd: Buffer.from(random.pick(["", "\0", "k", "l"])),
+    consistency: random.pick(["linearizable", "stale"] as const),
+    maxStalenessMs: randomlyNull(random, drawWholeNumber(random)),
+    minRevision: drawWholeNumber(random),
+    revision: drawWholeNumber(random),
+    prefixBytes: drawWholeNumber(random),
+    depth: drawWholeNumber(random),
+    withSizes: random.chance(0.5),
+  }),
+  BusiestClients: () => ({}),
   ReadLog: (random) => ({
     lastIndex: randomlyNull(random, drawWholeNumber(random)),
     count: drawWholeNumber(random),

@@ -74,12 +74,16 @@ function keyNotFoundError(
   revision: number,
   staleReadAgeMs: number | null,
 ): CommandError {
+  const keyText = formatKeyArguments(key);
   return new CommandError("notFound", `key ${describeKey(key)} not found (revision ${revision})`, {
     why:
       staleReadAgeMs === null
         ? []
         : [`this was a stale read of one node's state, ${describeAge(staleReadAgeMs)}`],
-    try: [`quorate put ${formatKeyArguments(key)} VALUE`],
+    try:
+      key.at(-1) === "/".charCodeAt(0)
+        ? [`quorate ls --depth 1 ${keyText}`, `quorate get --prefix ${keyText}`]
+        : [`quorate put ${keyText} VALUE`],
   });
 }
 

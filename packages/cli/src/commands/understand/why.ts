@@ -14,7 +14,16 @@ import {
   whyReadOnly,
   whySlow,
 } from "../../why/answers.ts";
-import { createNodeClient, observeTarget } from "../../target/observed-cluster.ts";
+import {
+  type BusiestClients,
+  findBusiestClients,
+  printBusiestClients,
+} from "../../why/busiest-clients.ts";
+import {
+  createNodeClient,
+  type ObservedCluster,
+  observeTarget,
+} from "../../target/observed-cluster.ts";
 
 const EXAMPLES = `
 Examples:
@@ -27,8 +36,7 @@ Examples:
 Changes nothing, and works without a quorum. Fix the causes in the order listed.
 `;
 
-async function collectEvidence(context: CommandContext): Promise<Evidence> {
-  const { target, report } = await observeTarget(context);
+async function collectEvidence({ context, target, report }: ObservedCluster): Promise<Evidence> {
   await requireMonitorPermission(target, "why");
   await using client = await createNodeClient({ context, target, report });
   const directlyReachable = report.nodes.filter(
@@ -51,6 +59,7 @@ async function collectEvidence(context: CommandContext): Promise<Evidence> {
 function printAnswer(
   { printer }: CommandContext,
   { problemExists: hasProblem, verdict, causes, facts }: Answer,
+  busiest?: BusiestClients,
 ): void {
   const { paint, hints } = printer;
   const statusIcon = hasProblem
@@ -63,17 +72,32 @@ function printAnswer(
     printer.line(`${index + 1}. ${text}.\n   do: ${paint("strong", hints.rewrite(remedy))}`);
   }
   if (facts.length > 0) printer.line(paint("dim", ["The nodes report:", ...facts].join("\n  ")));
+  if (busiest !== undefined) printBusiestClients(printer, busiest);
   const causeFields = causes.map(({ code, text, remedy }) => ({
     code,
     text,
     try: hints.rewrite(remedy),
   }));
-  printer.printJsonDocument("WhyResult", { isSo: hasProblem, verdict, causes: causeFields, facts });
+  printer.printJsonDocument("WhyResult", {
+    isSo: hasProblem,
+    verdict,
+    causes: causeFields,
+    facts,
+    ...(busiest === undefined ? {} : { clients: busiest.clients.map((one) => ({ ...one })) }),
+  });
+}
+
+async function explainSlowness(context: CommandContext): Promise<void> {
+  const observed = await observeTarget(context);
+  const answer = whySlow(await collectEvidence(observed), Date.now());
+  printAnswer(context, answer, await findBusiestClients(observed));
 }
 
 export function addWhyCommand({ program, runAction }: CommandLine): void {
   const runDiagnosis = (analyze: (evidence: Evidence) => Answer): Promise<void> =>
-    runAction(async (context) => printAnswer(context, analyze(await collectEvidence(context))));
+    runAction(async (context) =>
+      printAnswer(context, analyze(await collectEvidence(await observeTarget(context)))),
+    );
   const whyCommand = program
     .command("why")
     .summary("diagnose the cluster, or one problem")
@@ -96,8 +120,8 @@ export function addWhyCommand({ program, runAction }: CommandLine): void {
     .action((index: number) => runDiagnosis((evidence) => whyNotCommitted(evidence, index)));
   whyCommand
     .command("slow")
-    .summary("break down the latency of a write")
-    .action(() => runDiagnosis((evidence) => whySlow(evidence, Date.now())));
+    .summary("break down the latency of a write, and name the busiest clients")
+    .action(() => runAction(explainSlowness));
   whyCommand
     .command("read-only")
     .summary("explain why writes are rejected")

@@ -6,12 +6,13 @@
  * moment instead of the live cluster. `scrollAnchor` is the scroll position, or null if the page is
  * not scrolled.
  */
+import { textOfBytes } from "@quorate/wire/text";
 import { PARTITION_SIDE_LABELS } from "../controls/cluster-actions.ts";
 import { filterFeed, indexInFeed } from "../../dash-state/event-feed.ts";
 import { graphemesOf } from "../text/format.ts";
 import type { RewindBuffer, ClusterMoment } from "../../dash-state/moments.ts";
 import type { ViewAction } from "../controls/keymap.ts";
-import { rowOfChange, rowOfKey } from "../controls/lookups.ts";
+import { prefixBytesOf, rowOfChange, rowOfKey } from "../controls/lookups.ts";
 import { HELP_SCROLL_MAX_ROWS } from "../screens/help.ts";
 import { contentsUnavailableReason } from "../screens/log-page.ts";
 import type { ScreenModel } from "../screens/model.ts";
@@ -54,9 +55,10 @@ export function navigate(action: ViewAction, press: KeyPress): UiChange {
     case "page":
       return { page: TABS[Number(key) - 1] ?? "nodes", scrollAnchor: null };
     case "inspect":
-      return ui.page === "keys" ? openHistory(model) : inspect(ui);
+      return ui.page === "keys" ? openRow(model) : inspect(ui);
     case "back":
       if (ui.page === "history") return { page: "keys", scrollAnchor: null };
+      if (ui.page === "keys" && ui.prefix !== "") return leaveFolder(ui);
       return { page: "nodes", scrollAnchor: null, filter: "", message: null };
     case "help":
       return { mode: "help", scrollAnchor: null };
@@ -96,11 +98,21 @@ export function navigate(action: ViewAction, press: KeyPress): UiChange {
   }
 }
 
-function openHistory(model: ScreenModel): UiChange {
+function openRow(model: ScreenModel): UiChange {
   const { ui, lookups } = model;
   const keys = contentsUnavailableReason(model) === null ? (lookups.keys ?? []) : [];
-  const selectedKey = keys[rowOfKey(keys, ui.selectedKey)]?.keyBytes;
-  return selectedKey === undefined ? {} : { page: "history", selectedKey, scrollAnchor: null };
+  const { keyBytes: selectedKey, keysInFolder } = keys[rowOfKey(keys, ui.selectedKey)] ?? {};
+  if (selectedKey === undefined) return {};
+  return keysInFolder === undefined
+    ? { page: "history", selectedKey, scrollAnchor: null }
+    : { prefix: textOfBytes(selectedKey), selectedKey };
+}
+
+/** A slash that begins a key ends no folder. */
+function leaveFolder(ui: UiState): UiChange {
+  const parentLength = ui.prefix.slice(0, -1).lastIndexOf("/") + 1;
+  const prefix = parentLength > 1 ? ui.prefix.slice(0, parentLength) : "";
+  return { prefix, selectedKey: prefixBytesOf(ui) };
 }
 
 /**

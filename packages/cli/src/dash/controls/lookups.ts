@@ -1,12 +1,13 @@
-import type { DescribedEntry, NodeId } from "@quorate/wire";
+import type { DescribedEntry, KeyRecord, NodeId } from "@quorate/wire";
 import {
-  ALL_KEYS,
   type HistoryChange,
+  listFolders,
   type QuorateClient,
   RequestError,
 } from "@quorate/client/lib";
-import { visibleStart } from "@quorate/wire/text";
+import { bytesOfText, visibleStart } from "@quorate/wire/text";
 import type { NodeRow } from "../../dash-state/select.ts";
+import { startsWith } from "../../keys/key-argument.ts";
 import type { UiState } from "./ui-state.ts";
 import { scaleIfSlow } from "../../connection/connection-settings.ts";
 
@@ -16,6 +17,8 @@ export interface ShownKey {
   readonly keyBytes: Uint8Array;
   readonly modRevision: number;
   readonly version: number;
+  /** Present if the row is a folder, whose name is in `key`. */
+  readonly keysInFolder?: number;
   /** A preview of the value's first bytes, or null if the value has not been fetched. */
   readonly value: string | null;
 }
@@ -133,30 +136,61 @@ export async function lookUp(
   }
 }
 
-/** The first `limit` keys, and the selected one if it comes after them. */
+export function prefixBytesOf({ prefix }: Pick<UiState, "prefix">): Uint8Array {
+  return bytesOfText(prefix) ?? Buffer.from(prefix);
+}
+
+type ListedKey = Omit<ShownKey, "key" | "value">;
+
+function listedKey({ key, modRevision, version }: KeyRecord): ListedKey {
+  return { keyBytes: Uint8Array.from(key), modRevision, version };
+}
+
+/** One level of folders and keys, up to a screen beyond the selected row. */
+async function listFolded(
+  client: QuorateClient,
+  ui: UiState,
+  endpoint: string,
+): Promise<ListedKey[]> {
+  const rows: ListedKey[] = [];
+  for await (const entry of listFolders(client, prefixBytesOf(ui), { depth: 1, endpoint })) {
+    const { name, isFolder, keyCount, modRevision, version } = entry;
+    const row = { keyBytes: Uint8Array.from(name), modRevision, version };
+    rows.push(isFolder ? { ...row, keysInFolder: keyCount } : row);
+    const screenAbove = rows.at(-SCREEN_ROWS_MAX)?.keyBytes;
+    const isEnough =
+      screenAbove !== undefined && Buffer.compare(screenAbove, ui.selectedKey ?? screenAbove) >= 0;
+    if (isEnough || rows.length === LISTED_ROWS_MAX) break;
+  }
+  return rows;
+}
+
+/** The keys, or their folders if they overflow a screen. The selected key is always among them. */
 async function listKeys(
   client: QuorateClient,
-  { prefix, selectedKey }: UiState,
+  ui: UiState,
   endpoint: string,
-  limit: number,
-): Promise<Omit<ShownKey, "key" | "value">[]> {
+): Promise<ListedKey[]> {
+  const { selectedKey } = ui;
+  const prefix = prefixBytesOf(ui);
   const readOptions = { consistency: "stale", endpoint } as const;
-  const range = prefix === "" ? ALL_KEYS : { prefix };
-  const records = [];
-  for await (const record of client.range(range, { ...readOptions, limit, keysOnly: true })) {
-    records.push(record);
-  }
-  const last = records[limit - 1];
-  const isInRange = selectedKey !== null && Buffer.from(selectedKey).indexOf(prefix) === 0;
-  if (isInRange && last !== undefined && Buffer.compare(last.key, selectedKey) < 0) {
+  const listFirst = (limit: number) =>
+    client.list({ prefix }, { ...readOptions, limit, keysOnly: true });
+  const { kvs, more } = await listFirst(SCREEN_ROWS_MAX);
+  if (!more) return kvs.map(listedKey);
+  const rows = await listFolded(client, ui, endpoint).catch(async (error: unknown) => {
+    if (!(error instanceof RequestError) || error.code !== "notUpgraded") throw error;
+    return (await listFirst(LISTED_ROWS_MAX)).kvs.map(listedKey);
+  });
+  const last = rows[LISTED_ROWS_MAX - 1];
+  const isInRange = selectedKey !== null && startsWith(selectedKey, prefix);
+  if (isInRange && last !== undefined && Buffer.compare(last.keyBytes, selectedKey) < 0) {
     const { found } = await client.get(selectedKey, readOptions);
-    if (found !== null) records.push({ ...found, key: selectedKey });
+    if (found !== null) {
+      rows.push({ modRevision: found.modRevision, version: found.version, keyBytes: selectedKey });
+    }
   }
-  return records.map(({ key, modRevision, version }) => ({
-    keyBytes: Uint8Array.from(key),
-    modRevision,
-    version,
-  }));
+  return rows;
 }
 
 async function lookUpKeys(
@@ -165,11 +199,7 @@ async function lookUpKeys(
   endpoint: string,
   previous: readonly ShownKey[],
 ): Promise<ShownKey[]> {
-  const limit = Math.min(LISTED_ROWS_MAX, rowOfKey(previous, ui.selectedKey) + 1 + SCREEN_ROWS_MAX);
-  let listed = await listKeys(client, ui, endpoint, limit);
-  if (listed.length > limit && limit < LISTED_ROWS_MAX) {
-    listed = await listKeys(client, ui, endpoint, LISTED_ROWS_MAX);
-  }
+  const listed = await listKeys(client, ui, endpoint);
   const selectedRow = rowOfKey(listed, ui.selectedKey);
   const keys: ShownKey[] = [];
   let fetchedBytes = 0;
@@ -182,6 +212,7 @@ async function lookUpKeys(
     // at the bottom of the screen.
     if (
       value === null &&
+      record.keysInFolder === undefined &&
       keys.length >= selectedRow - SCREEN_ROWS_MAX &&
       fetchedBytes < FETCHED_MAX_BYTES
     ) {

@@ -41,22 +41,27 @@ export function eventsPage(
 export function keysPage(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
   const { ui, selected, lookups } = model;
   const prefixLabel = ui.prefix === "" ? "" : `, with prefix ${printable(ui.prefix)}`;
+  const keys = lookups.keys ?? [];
+  const selectedRow = rowOfKey(keys, ui.selectedKey);
+  const opens = keys[selectedRow]?.keysInFolder === undefined ? "history" : "open";
   const heading = {
     title: `Keys on ${selected?.id ?? "-"} (${selected?.status?.keyCount ?? 0} total)${prefixLabel}`,
-    caption: "Enter history, / prefix, Tab node",
+    caption: `Enter ${opens}, ${ui.prefix === "" ? "/ prefix, Tab node" : "Esc up"}`,
   };
-  const keys = lookups.keys ?? [];
   const emptyText = ui.prefix === "" ? "no keys; press w to write one" : "no key has this prefix";
   const emptyReason = contentsUnavailableReason(model) ?? (keys.length === 0 ? emptyText : null);
   return panel(heading, size, paint, ({ columns, rows }) => {
     if (emptyReason !== null) return [noteLine(emptyReason, columns)];
-    const selectedRow = rowOfKey(keys, ui.selectedKey);
     // Scroll so that the selected key is visible, leaving one row for the headings and one for the
     // note below the table.
     const firstVisibleRow = Math.max(0, selectedRow - Math.max(0, rows - 3));
     const lines = keys
       .slice(firstVisibleRow, firstVisibleRow + rows)
-      .map(({ key, modRevision, version, value }) => [key, modRevision, version, value ?? "…"]);
+      .map(({ key, keysInFolder: count, modRevision, version, value }) =>
+        count === undefined
+          ? [key, modRevision, version, value ?? "…"]
+          : [key, "", "", `(${count.toLocaleString("en-US")} ${count === 1 ? "key" : "keys"})`],
+      );
     const table = tableLines([["KEY", "REVISION", "VERSION", "VALUE"], ...lines], columns, paint, {
       keyColumn: 0,
     });

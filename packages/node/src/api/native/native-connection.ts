@@ -225,6 +225,11 @@ export class NativeConnection implements ConnectionHandlers {
       // release that charge, because the decoded request is charged separately.
       if (bodyBytes > SMALL_BODY_BYTES) this.#memory.recountBuffers();
       this.#requestTimer?.received(message);
+      const { connection, service } = this.#options;
+      // A member that forwards requests names their receiver, and has counted them already.
+      if (connection.remoteHello.to === null) {
+        service.clientActivity.count(this.#gate.caller, message.type);
+      }
       this.#gate.receive(message, bodyBytes);
       return;
     }

@@ -169,6 +169,6 @@ function callerText({ principal, node, address, via }: Caller): string {
   return `${who} at ${hostOf(address)}${via === null ? "" : ` through ${via}`}`;
 }
 
-function hostOf(address: string): string {
+export function hostOf(address: string): string {
   return parseAddress(address)?.host ?? "an unknown address";
 }

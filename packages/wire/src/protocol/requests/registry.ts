@@ -10,4 +10,5 @@ export * from "./founding.ts";
 export * from "./keys.ts";
 export * from "./lab.ts";
 export * from "./leases.ts";
+export * from "./overview.ts";
 export * from "./sessions.ts";

@@ -128,13 +128,14 @@ export class EtcdPort {
     const { clock, log, driver } = parts;
     const { electionTimeoutMs, meter } = this.#options;
     const hasLeader = (): boolean => driver.view().leaderId !== null;
-    const { progress } = parts.service;
+    const { progress, clientActivity } = parts.service;
     const calls = new OpenCalls({ clock, electionTimeoutMs, hasLeader });
     calls.setMemberStuck(progress.isStuck);
     progress.addListener(() => calls.setMemberStuck(progress.isStuck));
     const backend = new Backend(parts);
     const { callers } = backend;
-    const context = { openCalls: calls, gate: new CallGate(parts, callers), clock, log, meter };
+    const gate = new CallGate(parts, callers);
+    const context = { openCalls: calls, gate, clock, log, meter, clientActivity };
     // Close the existing connections, which were admitted before the cluster's security
     // requirements were known.
     for (const connection of this.#connections) connection.disconnect();

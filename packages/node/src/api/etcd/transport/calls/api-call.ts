@@ -6,6 +6,8 @@ import type { MemoryUse } from "../../../../budget/shares.ts";
 import type { Clock } from "../../../../ports/clock.ts";
 import type { Log } from "../../../../reports/log.ts";
 import type { Meter, MeteredType } from "../../../../reports/meter.ts";
+import type { ClientActivity } from "../../../../service/client-activity.ts";
+import type { Caller } from "../../../../service/request-context.ts";
 import { MemoryCharge, ShortfallError } from "../../memory-charge.ts";
 import type { Call, RequestStream, ResponseStream } from "../../rpc.ts";
 import type { ApiConnection } from "../api-connection.ts";
@@ -39,6 +41,7 @@ export interface CallContext {
   readonly clock: Clock;
   readonly log: Log;
   readonly meter: Meter | undefined;
+  readonly clientActivity: ClientActivity;
 }
 
 /** The transport of one call: gRPC, or the JSON gateway. */
@@ -91,7 +94,8 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
   #onDrain: (() => void) | null = null;
   #onReplyPartSent: (() => void) | null = null;
   #unsentBytes = 0;
-  #isAdmitted = false;
+  /** Null until the call is admitted. */
+  #caller: Caller | null = null;
   #isPaused = false;
   #hasRecordedMetrics = false;
 
@@ -145,7 +149,7 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     // When the node must close an unauthenticated connection to make room, it spares those with a
     // call being processed. Anybody can keep a health watch open, so a health watch must not count.
     if (this.name === "HealthWatch") return false;
-    return !this.isEnded && (!this.#isAdmitted || this.requestBytes > 0);
+    return !this.isEnded && (this.#caller === null || this.requestBytes > 0);
   }
 
   get requestType(): Message<unknown> {
@@ -185,11 +189,11 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
     if (this.#memory.bytes === 0) this.#memory.set(this.account, "requests", this.#overheadBytes());
   }
 
-  onAdmitted(account: Account): void {
+  onAdmitted(account: Account, caller: Caller): void {
     if (this.isEnded) return;
     const { use, mayUseReserve } = this.#memoryCost;
     this.account = account;
-    this.#isAdmitted = true;
+    this.#caller = caller;
     // Some memory is reserved for essential calls, such as lease renewals. Thousands of open
     // keep-alive streams could exhaust that reserve. Such streams are charged to the `connections`
     // category, and may not use the reserve once that category exceeds a quarter of the account's
@@ -274,6 +278,9 @@ export class ApiCall implements GatedCall, ResponseStream<object>, OpenCall, Req
   }
 
   onRequest(request: unknown, heldRequest: HeldRequest): void {
+    if (this.#caller !== null) {
+      this.#context.clientActivity.count(this.#caller, this.#route.metricsLabel);
+    }
     // Each connection limits its large requests with a semaphore, so holding a permit can block
     // other large requests. A streaming call may never end, so such a call releases its permit as
     // soon as its request has been read.

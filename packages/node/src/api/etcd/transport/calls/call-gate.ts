@@ -57,7 +57,7 @@ export interface GatedCall extends Call {
    * Called when the credentials are accepted, so that the call's request may be read. `account`
    * tracks the caller's use of the node's memory budget.
    */
-  onAdmitted(account: Account): void;
+  onAdmitted(account: Account, caller: Caller): void;
   fail(error: unknown): void;
 }
 
@@ -105,10 +105,10 @@ export class CallGate {
     }
     const account = connection.accountOf(caller);
     if (account.owner.kind !== "stranger" || UNAUTHENTICATED_METHODS.has(name)) {
-      return call.onAdmitted(account);
+      return call.onAdmitted(account, caller);
     }
     this.#confirmUser(call, caller).then(
-      () => call.onAdmitted(account),
+      () => call.onAdmitted(account, caller),
       (error: unknown) => call.fail(withEtcdCompatibleCode(name, error)),
     );
   }
