@@ -1926,6 +1926,7 @@ declare const STATUS: Structure<{
   stateMachineActivity: Optional<{
     readonly handlerFailures: number;
     readonly timerFailures: number;
+    readonly timerRefusals?: number;
     readonly timers: number | null;
     readonly postponedTimers: number | null;
     readonly overdueMs: number | null;

@@ -42,6 +42,20 @@ export const STATE_MACHINE_MUTANTS: readonly Mutant[] = [
   },
   {
     ...SIMULATED,
+    name: "equal-timers-run-by-id",
+    file: `${SOURCE}/handlers/timer-index.ts`,
+    find: "a[1] < b[1]",
+    replace: "a[2] < b[2]",
+  },
+  {
+    ...SIMULATED,
+    name: "fatal-timer-stays-due",
+    file: `${SOURCE}/service/state-machine/timer-starter.ts`,
+    find: "LOST_ATTEMPTS_TO_BLAME = 2",
+    replace: "LOST_ATTEMPTS_TO_BLAME = Infinity",
+  },
+  {
+    ...SIMULATED,
     name: "key-without-its-effects",
     file: `${SOURCE}/handlers/handler-host.ts`,
     find: "thrown = error;\n        scope = null;",

@@ -17,6 +17,7 @@ export class KeyWrites {
   readonly #prefixes: readonly string[];
   /** By the key's bytes, because different strings can have the same UTF-8. */
   readonly #writes = new Map<string, KeyWrite>();
+  #sizeBytes = 0;
 
   constructor(prefixes: readonly string[]) {
     this.#prefixes = prefixes;
@@ -37,19 +38,6 @@ export class KeyWrites {
       if (value !== null) sizeBytes += Math.max(keyMinBytes, key.length + value.length);
     }
     return sizeBytes;
-  }
-
-  /** @throws RangeError if the writes exceed a limit. */
-  checkLimits(): void {
-    const [maxCount, maxBytes] = [LIMITS.commandKeys.value, LIMITS.commandKeyBytes.value];
-    let sizeBytes = 0;
-    for (const [key, value] of this.#writes.values()) {
-      sizeBytes += key.length + (value?.length ?? 0);
-    }
-    if (this.#writes.size <= maxCount && sizeBytes <= maxBytes) return;
-    throw new RangeError(
-      `it writes ${this.#writes.size} keys of ${sizeBytes} bytes, and the limits are ${maxCount} keys and ${maxBytes} bytes: split the work into several commands`,
-    );
   }
 
   /** Two records for each write: `u8 isPut | key`, and the value. Logs contain them. */
@@ -73,8 +61,24 @@ export class KeyWrites {
     if (key.length > KEY_MAX_BYTES) {
       throw new RangeError(`a key has at most ${KEY_MAX_BYTES} bytes, not ${key.length}`);
     }
-    this.#writes.set(key.toString("latin1"), [key, value]);
+    const [id, write] = [key.toString("latin1"), [key, value] as const];
+    const replaced = this.#writes.get(id);
+    const count = this.#writes.size + (replaced === undefined ? 1 : 0);
+    const sizeBytes =
+      this.#sizeBytes + sizeOf(write) - (replaced === undefined ? 0 : sizeOf(replaced));
+    const [maxCount, maxBytes] = [LIMITS.commandKeys.value, LIMITS.commandKeyBytes.value];
+    if (count > maxCount || sizeBytes > maxBytes) {
+      throw new RangeError(
+        `it writes ${count} keys of ${sizeBytes} bytes, and the limits are ${maxCount} keys and ${maxBytes} bytes: split the work into several commands`,
+      );
+    }
+    this.#writes.set(id, write);
+    this.#sizeBytes = sizeBytes;
   }
+}
+
+function sizeOf([key, value]: KeyWrite): number {
+  return key.length + (value?.length ?? 0);
 }
 
 export function* decodeKeyWrites(encoded: Uint8Array): Generator<KeyWrite, void> {

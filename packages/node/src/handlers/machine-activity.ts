@@ -12,6 +12,7 @@ export class MachineActivity {
   readonly #threadFailures = new Map<CallKind | "merge", string>();
   #handlerFailures = 0;
   #timerFailures = 0;
+  #timerRefusals = 0;
 
   /** Why this member cannot run its state machine, or null if it can. */
   get failure(): string | null {
@@ -36,12 +37,17 @@ export class MachineActivity {
     if (timerId !== null) this.#timerFailures += 1;
   }
 
+  noteRefusedTimer(): void {
+    this.#timerRefusals += 1;
+  }
+
   report(wallMs: number): StateMachineActivity {
     const { timers, failure } = this;
     const dueAtMs = timers?.next[0]?.atMs ?? Infinity;
     return {
       handlerFailures: this.#handlerFailures,
       timerFailures: this.#timerFailures,
+      timerRefusals: this.#timerRefusals,
       timers: timers?.count ?? null,
       postponedTimers: timers?.postponedCount ?? null,
       overdueMs: timers === null ? null : Math.max(0, Math.floor(wallMs - dueAtMs)),

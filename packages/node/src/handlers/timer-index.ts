@@ -1,22 +1,29 @@
 import type { LeanObject } from "@quorate/wire";
 import type { LeanRoot } from "./effects.ts";
-import type { NextTimer, TimerList } from "./handler-runner.ts";
+import type { NextTimer, OpenAttempts, TimerList } from "./handler-runner.ts";
 import { copyLeaf } from "./stored-objects.ts";
 
 /**
  * The root's item that holds a Map of the timers by id, once there has been one. Item 2 is taken: it
- * is `true` in a state that began as the module's initial one.
+ * is `true` in a state that began as the module's initial one. The Map is in the order in which the
+ * timers were set, which decides between equal times.
  */
 export const TIMERS_AT = 3;
 /** Logs and snapshots contain this. `input` is what follows the name in the command's call. */
-export type StoredTimer = [atMs: number, failureCount: number, name: string, input: Uint8Array];
+export type StoredTimer = [
+  atMs: number,
+  failureCount: number,
+  name: string,
+  input: Uint8Array,
+  open?: OpenAttempts,
+];
 
 /** The leader runs one list at a time, so this bounds the timers in flight. */
-const LISTED_MAX = 128;
+export const LISTED_MAX = 128;
 /** How many obsolete items a small heap may have before it is built anew. */
 const SPARE_ITEMS = 1024;
 
-type Item = readonly [atMs: number, id: string];
+type Item = readonly [atMs: number, serial: number, id: string];
 
 /**
  * Finds the earliest timers of a draft. The state holds only their Map, so that a timer's effects
@@ -25,11 +32,15 @@ type Item = readonly [atMs: number, id: string];
  */
 export class TimerIndex {
   #heap: Item[] | null = null;
+  /** By id. Any other item of the heap is obsolete. */
+  readonly #items = new Map<string, Item>();
+  #serial = 0;
   readonly #postponedIds = new Set<string>();
 
   /** Call when the state has changed by anything but this host's own commands. */
   invalidate(): void {
     this.#heap = null;
+    this.#items.clear();
   }
 
   /** Call before a leader's batch, where the time that it takes is not charged to a handler. */
@@ -45,31 +56,55 @@ export class TimerIndex {
   update(root: LeanRoot, id: string): void {
     if (this.#heap === null) return;
     const timer = findTimer(root, id);
-    if (timer !== undefined) insert(this.#heap, [timer[0], id]);
+    if (timer === undefined) this.#items.delete(id);
+    else {
+      const item: Item = [timer[0], this.#serial++, id];
+      this.#items.set(id, item);
+      insert(this.#heap, item);
+    }
     if (timer !== undefined && timer[1] > 0) this.#postponedIds.add(id);
     else this.#postponedIds.delete(id);
+  }
+
+  /** A timer's command may have set one that is due before the others of its list. */
+  isFirst(id: string): boolean {
+    return this.#first()?.[2] === id;
   }
 
   /** The index must be prepared. */
   list(root: LeanRoot, nowMs: number): TimerList {
     const heap = this.#heap ?? [];
-    const next = new Map<string, NextTimer>();
-    for (let top; (top = heap[0]) !== undefined && next.size < LISTED_MAX; removeTop(heap)) {
-      const [atMs, id] = top;
-      if (next.size > 0 && atMs > nowMs) break;
-      const timer = findTimer(root, id);
-      if (timer?.[0] === atMs) next.set(id, { id, atMs, name: timer[2] });
+    const items: Item[] = [];
+    for (
+      let top;
+      items.length < LISTED_MAX && (top = this.#first()) !== undefined;
+      removeTop(heap)
+    ) {
+      if (items.length > 0 && top[0] > nowMs) break;
+      items.push(top);
     }
-    for (const { atMs, id } of next.values()) insert(heap, [atMs, id]);
-    const count = timersOf(root)?.size ?? 0;
-    return { count, postponedCount: this.#postponedIds.size, next: [...next.values()] };
+    for (const item of items) insert(heap, item);
+    const next = items.map(([atMs, , id]): NextTimer => {
+      const [, , name, , open] = findTimer(root, id) as StoredTimer;
+      return open === undefined ? { id, atMs, name } : { id, atMs, name, open };
+    });
+    return { count: this.#items.size, postponedCount: this.#postponedIds.size, next };
+  }
+
+  #first(): Item | undefined {
+    const heap = this.#heap ?? [];
+    while (heap[0] !== undefined && this.#items.get(heap[0][2]) !== heap[0]) removeTop(heap);
+    return heap[0];
   }
 }
 
-/** The call of a listed timer. Null if it has been cancelled or replaced since. */
-export function callOfTimer(root: LeanRoot, { id, atMs, name }: NextTimer): Uint8Array | null {
+/** The call of a listed timer. Null if it has been cancelled or changed since. */
+export function callOfTimer(
+  root: LeanRoot,
+  { id, atMs, name, open }: NextTimer,
+): Uint8Array | null {
   const timer = findTimer(root, id);
-  if (timer?.[0] !== atMs || timer[2] !== name) return null;
+  if (timer?.[0] !== atMs || timer[2] !== name || timer[4]?.[1] !== open?.[1]) return null;
   return Buffer.concat([Buffer.from(name), copyLeaf(timer[3]) as Uint8Array]);
 }
 
@@ -77,7 +112,7 @@ function findTimer(root: LeanRoot, id: string): StoredTimer | undefined {
   return timersOf(root)?.get(id) as StoredTimer | undefined;
 }
 
-function timersOf(root: LeanRoot): LeanObject | undefined {
+export function timersOf(root: LeanRoot): LeanObject | undefined {
   return (root as unknown[])[TIMERS_AT] as LeanObject | undefined;
 }
 

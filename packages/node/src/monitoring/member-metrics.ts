@@ -150,6 +150,11 @@ const STATE_MACHINE_METRICS: readonly StateMetric<MemberState>[] = [
     "Attempts of timers that failed, whatever the cause.",
     (status) => status.stateMachineActivity?.timerFailures,
   ],
+  [
+    "timer_refusals_total",
+    "Timers that have ended without effect, because their command refused.",
+    (status) => status.stateMachineActivity?.timerRefusals,
+  ],
 ];
 
 /**

@@ -27,7 +27,7 @@ const DURATIONS_MS: Readonly<Record<string, number>> = { slow: 3000, endless: In
 /** One call of a context's function: its name, and its arguments. `throw` fails the command. */
 export type Act = [name: string, ...args: unknown[]];
 
-function defineList({ suffix = "", ring }: Module) {
+function defineList({ suffix = "", ring }: Module, endProcess: () => void) {
   return defineStateMachine({ items: [] as string[] }, { keyPrefixes: ["list/"] })
     .command(ring === "missing" ? "rung" : "ring", String, ({ items }, item, { put, timeMs }) => {
       if (ring === "throws") throw new Error("a bug");
@@ -62,6 +62,19 @@ function defineList({ suffix = "", ring }: Module) {
     .command("echo", String, (_state, text) => text)
     .command("slow", ({ items }) => items.push("slow"))
     .command("endless", ({ items }) => items.push("endless"))
+    .command("fatal", endProcess)
+    .command("point", String, (state, key, { put }) => {
+      // Both objects stay in the state, although the one that is replaced seems removed.
+      const twins = (Reflect.get(state, "twins") ?? [[key.padEnd(200)], [key.padEnd(200)]]) as [];
+      Object.assign(state, {
+        twins,
+        held: twins.find((one) => one !== Reflect.get(state, "held")),
+      });
+      put(`list/${key}`, "x".repeat(1000));
+    })
+    .command("again", Number, (_state, atMs, { schedule }) =>
+      schedule("again", atMs, "again", atMs),
+    )
     .command("drop", ({ items }) => void items.pop())
     .query("items", ({ items }) => items.map((item) => (item.length > 100 ? item.length : item)))
     .query("at", Number, ({ items }, position) => items[position])
@@ -78,6 +91,8 @@ export class ListCluster extends Deployment {
   readonly begun: readonly string[];
   /** The host of each load of a whole state. */
   readonly loads: string[];
+  /** How many processes the command `fatal` has ended. */
+  deathCount = 0;
   readonly #scene: Scene;
 
   constructor(scene: Scene, options: Partial<DeploymentOptions> = {}) {
@@ -90,7 +105,7 @@ export class ListCluster extends Deployment {
       snapshots: { ...NODE_DEFAULTS.snapshots, logBytes: 2 ** 26, pieceMaxBytes: 2 ** 16 },
       createApplication: (boot) => {
         const module = modules.get(boot.settings.machine) ?? {};
-        const application = defineList(module)();
+        const application = defineList(module, () => this.#endProcess(boot.settings.machine))();
         if (module.logsCalls === true) return application;
         return loadSimMachine(boot, application, (name) => {
           if (name === LOAD) loads.push(boot.settings.machine);
@@ -123,6 +138,13 @@ export class ListCluster extends Deployment {
   /** Runs these calls of the context in one command. A timer's time is relative to the command's. */
   act(...acts: Act[]): Promise<unknown> {
     return this.apply("act", acts);
+  }
+
+  /** A service manager starts it again. */
+  #endProcess(host: string): void {
+    this.deathCount += 1;
+    this.#scene.after(0, () => this.node(host).crash());
+    this.#scene.after(1000, () => this.node(host).start());
   }
 
   async restart(hosts: readonly string[], module: Module = {}): Promise<void> {

@@ -12,6 +12,8 @@ async function start(scene: Scene, options?: Partial<DeploymentOptions>): Promis
 }
 
 const ring = (id: string, afterMs: number): Act => ["schedule", id, afterMs, "ring", id];
+const idsUpTo = (count: number): string[] => Array.from({ length: count }, (_, at) => String(at));
+const YEAR_MS = 365 * 24 * 3600 * 1000;
 const activityOf = (cluster: ListCluster) => cluster.leader?.status()?.stateMachineActivity;
 
 test("timers: they run in order, at their time, unless they are replaced or cancelled", async (scene) => {
@@ -67,6 +69,7 @@ test("timers: a mistake in schedule fails the command that made it", async (scen
     [["schedule", "t", 0, "drop", 1], /argument of drop is not valid/u],
     [["schedule", "t", 0], /name of a command/u],
     [["schedule", "t", Number.NaN, "drop"], /number of ms/u],
+    [["schedule", "t", -11 * YEAR_MS, "drop"], /0 for now, and \S+ is over ten years ago/u],
     [["schedule", 1, 0, "drop"], /must be a string/u],
   ];
   for (const [mistake, message] of mistakes) {
@@ -81,6 +84,7 @@ test("timers: a refusal ends a timer", async (scene) => {
   await scene.runFor(5000);
   assert.partialDeepStrictEqual(activityOf(cluster), {
     timers: 0,
+    timerRefusals: 1,
     timerFailures: 0,
     handlerFailures: 0,
   });
@@ -98,6 +102,7 @@ for (const fault of ["throws", "missing"] as const) {
       postponedTimers: 1,
       overdueMs: 0,
       timerFailures: 5,
+      timerRefusals: 0,
       handlerFailures: fault === "throws" ? 5 : 0,
     });
     await cluster.restart(cluster.hosts);
@@ -146,3 +151,82 @@ test("timers: a backlog runs once each, while a client's commands go on", async 
   await scene.runFor(5000);
   await cluster.assertItems(ids.toSpliced(position, 0, "client"));
 });
+
+test("timers: overdue ones run by time, and equal ones as they were last set, also under the next leader", async (scene) => {
+  const cluster = await start(scene);
+  await cluster.act(ring("close", -1000), ring("open", -9 * YEAR_MS), ring("warn", -2000));
+  const ids = idsUpTo(300).toReversed();
+  const sets = [ring("again", 9000), ring("moved", 1e6), ...ids.map((id) => ring(id, 9000))];
+  await cluster.act(...sets, ring("moved", 9000), ring("again", 9000), ring("early", 8999));
+  for (const server of cluster.servers) server.servingNode?.assembly.driver.takeSnapshot();
+  await scene.runFor(1000);
+  await cluster.restart(cluster.hosts);
+  await scene.runFor(10_000);
+  await cluster.assertItems(["open", "warn", "close", "early", ...ids, "moved", "again"]);
+});
+
+test("timers: one that a timer sets goes ahead of later ones that are already queued", async (scene) => {
+  const cluster = await start(scene);
+  const ids = idsUpTo(200);
+  const setter: Act = ["schedule", "setter", -2000, "act", [ring("middle", -1500)]];
+  await cluster.act(...ids.map((id) => ring(id, -3000)), setter, ring("last", -1000));
+  await scene.runFor(2000);
+  await cluster.assertItems([...ids, "middle", "last"]);
+});
+
+for (const time of ["0", "its own time"]) {
+  test(`timers: one that repeats at ${time} lets the others run`, async (scene) => {
+    const cluster = await start(scene);
+    await cluster.act(ring("clock", 0));
+    await scene.runFor(100);
+    const { found } = await scene.until(cluster.client.get("list/clock"));
+    await cluster.apply("again", time === "0" ? 0 : Number(found?.text()));
+    await cluster.act(ring("a", 50));
+    await scene.runFor(200);
+    await cluster.assertItems(["clock", "a"]);
+  });
+}
+
+for (const [hosts, position, deathCount] of [
+  [["n1"], 0, 2],
+  [["n1", "n2", "n3"], 20, 2],
+  [["n1", "n2", "n3"], 400, 3],
+] as const) {
+  test(`timers: one that ends the process behind ${position} others costs ${deathCount} leaders of ${hosts.length}, and one for each later attempt`, async (scene) => {
+    const cluster = await start(scene, { hosts });
+    const ids = idsUpTo(500);
+    const sets = ids.map((id) => ring(id, 1000));
+    await cluster.act(...sets.toSpliced(position, 0, ["schedule", "t", 1000, "fatal"]));
+    await scene.runFor(30_000);
+    await cluster.assertItems(ids);
+    assert.equal(cluster.deathCount, deathCount);
+    assert.partialDeepStrictEqual(activityOf(cluster), { postponedTimers: 1, timerFailures: 1 });
+    await scene.runFor(150_000);
+    assert.equal(cluster.deathCount, deathCount + 1);
+  });
+}
+
+for (const [change, counts] of [
+  ["crashes", [1]],
+  ["crashes", [50, 300]],
+  ["crashes", [300, 320]],
+  ["hands over", [1, 2, 3, 4, 50, 51, 52]],
+] as const) {
+  test(`timers: a leader that ${change} after ${counts.join(", ")} attempts neither postpones nor reorders any`, async (scene) => {
+    const cluster = await start(scene);
+    const ids = idsUpTo(600);
+    await cluster.act(...ids.map((id) => ring(id, 1000)));
+    for (const count of counts) {
+      const untilCount = Math.max(count, cluster.begun.length);
+      while (cluster.begun.length <= untilCount) await scene.runFor(0.2);
+      const leader = cluster.leader ?? assert.fail();
+      if (change === "crashes") {
+        leader.crash();
+        leader.start();
+      } else leader.servingNode?.assembly.driver.transferLeadership(null, () => undefined);
+      assert.ok(await scene.runUntil(() => !leader.isLeader, 5000));
+    }
+    await scene.runFor(8000);
+    await cluster.assertItems(ids);
+  });
+}

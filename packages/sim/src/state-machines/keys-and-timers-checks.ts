@@ -11,7 +11,7 @@ export function checkKeysAndTimers(host: string, store: KvStateMachine): void {
   const { items, waiting, timerFault } = state;
   requireInvariant(timerFault === null, "Exactly Once", () => `${host}: ${timerFault}`);
   requireInvariant(
-    isDeepStrictEqual(new Set(timers.keys()), waiting),
+    isDeepStrictEqual(new Set(timers.keys()), new Set(waiting.keys())),
     "Exactly Once",
     () =>
       `${host} has ${timers.size} timers, which are not those of its ${waiting.size} waiting items`,
@@ -25,7 +25,7 @@ export function checkKeysAndTimers(host: string, store: KvStateMachine): void {
   );
   requireInvariant(
     store.keyCount === 1 + waiting.size &&
-      [...waiting].every((id) => store.get(Buffer.from(WAITING_PREFIX + id)) !== null),
+      [...waiting.keys()].every((id) => store.get(Buffer.from(WAITING_PREFIX + id)) !== null),
     "State Machine Safety",
     () =>
       `${host} has ${store.keyCount} keys, which are not those of its ${waiting.size} waiting items`,

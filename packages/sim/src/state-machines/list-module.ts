@@ -7,8 +7,11 @@ import { loadSimMachine } from "./sim-handler-runner.ts";
 export interface ListState {
   items: string[];
   padding: string;
-  /** The ids of the items whose timer has yet to take effect. Each has a key under `WAITING_PREFIX`. */
-  waiting: Set<string>;
+  /**
+   * By item: the timers that have yet to take effect, in the order in which they were set. Each has a
+   * key under `WAITING_PREFIX`.
+   */
+  waiting: Map<string, { atMs: number; overtakenBy: string | null }>;
   /** What a timer's handler has seen that must not happen. */
   timerFault: string | null;
 }
@@ -17,11 +20,18 @@ export interface ListState {
 export const LAST_KEY = "list/last";
 export const WAITING_PREFIX = "list/waiting/";
 const TIMER_MAX_MS = 1500;
+/** Coarse times are often equal. */
+const TIMER_STEP_MS = 100;
+/** A failed attempt postpones a timer by at least this. */
+const RETRY_MIN_MS = 1000;
 
 interface Expire {
   readonly id: string;
   readonly atMs: number;
 }
+
+/** Called by each timer's handler. It may end the node's process. */
+export type OnTimer = (id: string) => void;
 
 export interface Append {
   readonly id: string;
@@ -45,7 +55,7 @@ const WAYS_TO_APPEND: readonly ((state: ListState, item: string) => unknown)[] =
  * A list that only grows, and shows its end in a key. Some items get a timer. Each process gets other code for it: another handler, a schema that
  * rejects other calls, and a field of its own.
  */
-export function loadListModule(boot: BootContext): LoggedMachine {
+export function loadListModule(boot: BootContext, onTimer: OnTimer): LoggedMachine {
   const random = boot.random.fork("module");
   const release = random.below(1000);
   const append = random.pick(WAYS_TO_APPEND);
@@ -53,10 +63,13 @@ export function loadListModule(boot: BootContext): LoggedMachine {
     if ((input as Append).id.endsWith(String(release % 30))) throw new Error("a reserved id");
     return input as Append;
   };
+  // Some are overdue.
+  const drawTime = (nowMs: number): number =>
+    TIMER_STEP_MS * (Math.floor((nowMs + random.below(TIMER_MAX_MS)) / TIMER_STEP_MS) - 2);
   const initial = {
     items: [],
     padding: "",
-    waiting: new Set<string>(),
+    waiting: new Map(),
     timerFault: null,
     [`since${release}`]: 0,
   };
@@ -65,6 +78,8 @@ export function loadListModule(boot: BootContext): LoggedMachine {
       "expire",
       (input) => input as Expire,
       (state, { id, atMs }, context) => {
+        onTimer(id);
+        checkOrder(state, { id, atMs }, context.timeMs);
         if (!state.waiting.delete(id)) state.timerFault ??= `the timer of ${id} ran after its end`;
         if (context.timeMs < atMs) state.timerFault ??= `the timer of ${id} ran early`;
         context.delete(WAITING_PREFIX + id);
@@ -75,7 +90,7 @@ export function loadListModule(boot: BootContext): LoggedMachine {
       const item = `${id} ${release}.${random.below(2 ** 30)}`;
       append(state, item);
       context.put(LAST_KEY, item);
-      const [oldestId] = state.waiting;
+      const [oldestId] = state.waiting.keys();
       if (oldestId !== undefined && random.chance(0.05)) {
         if (!context.cancel(oldestId)) state.timerFault ??= `the timer of ${oldestId} is lost`;
         state.waiting.delete(oldestId);
@@ -83,11 +98,12 @@ export function loadListModule(boot: BootContext): LoggedMachine {
       }
       // Some get a new timer, and a few have theirs replaced.
       for (const timerId of random.chance(0.3)
-        ? [id, ...state.waiting].slice(0, random.pick([1, 1, 1, 2]))
+        ? [id, ...state.waiting.keys()].slice(0, random.pick([1, 1, 1, 2]))
         : []) {
-        const atMs = context.timeMs + random.below(TIMER_MAX_MS);
+        const atMs = drawTime(context.timeMs);
         context.schedule(timerId, atMs, "expire", { id: timerId, atMs });
-        state.waiting.add(timerId);
+        state.waiting.delete(timerId);
+        state.waiting.set(timerId, { atMs, overtakenBy: null });
         context.put(WAITING_PREFIX + timerId, "");
       }
       state.padding = id.padEnd(paddingBytes);
@@ -100,6 +116,18 @@ export function loadListModule(boot: BootContext): LoggedMachine {
     if (random.chance(0.01)) return "exits";
     return random.exponential(random.chance(0.01) ? 400 : 1);
   });
+}
+
+/** A handler cannot see failed attempts, so it excuses a timer that is late enough to have had one. */
+function checkOrder(state: ListState, { id, atMs }: Expire, timeMs: number): void {
+  let wasSetBefore = true;
+  for (const [otherId, other] of state.waiting) {
+    if (otherId === id) wasSetBefore = false;
+    if (other.atMs < atMs || (other.atMs === atMs && wasSetBefore)) other.overtakenBy ??= id;
+  }
+  const overtakenBy = state.waiting.get(id)?.overtakenBy ?? null;
+  if (overtakenBy === null || timeMs >= atMs + RETRY_MIN_MS) return;
+  state.timerFault ??= `the timer of ${id} ran after the later one of ${overtakenBy}`;
 }
 
 function endOf({ items }: ListState): ListEnd {

@@ -66,14 +66,12 @@ class SimHandlerRunner implements HandlerRunner {
     };
     const host = (this.#hosts[kind] ??= new HandlerHost(this.#code));
     const isLoaded = batch.image === null || spend(LOAD, 0, Infinity);
-    const result = host.run(
-      batch,
-      (position) =>
-        isLoaded &&
-        // Postponing a timer runs none of the module's code.
-        (batch.commands?.timers?.[position]?.hasEndedThread === true ||
-          spend(readCallName(calls[position] as Uint8Array), position, timeoutMs)),
-    );
+    const result = host.run(batch, (position) => {
+      const timer = batch.commands?.timers?.[position];
+      // Beginning or postponing a timer runs none of the module's code.
+      if (timer?.begins !== undefined || timer?.hasEnded !== undefined) return isLoaded;
+      return isLoaded && spend(readCallName(calls[position] as Uint8Array), position, timeoutMs);
+    });
     if (calls.length === 0 && batch.image === null) world.coverage.add("copiesCaughtUp");
     this.#after(this.#idleAtMs[kind] - clock.nowMs(), () => done(interruption ?? result));
   }

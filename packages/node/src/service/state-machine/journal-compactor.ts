@@ -29,7 +29,7 @@ export class JournalCompactor {
   readonly #node: Dependencies;
   readonly #exit: OverwhelmedFollowerExit;
   #upToDateAtMs: number;
-  /** The smallest image since the state was last found full. */
+  /** The least that the image and the keys have taken since the state was last found full. */
   #smallestFullBytes = Infinity;
   #restEndsAtMs = 0;
   #isBusy = false;
@@ -72,7 +72,9 @@ export class JournalCompactor {
   check(): void {
     const { store, clock } = this.#node;
     const journal = store.machine?.journal ?? null;
-    if (journal === null || this.#isBusy || this.#isStopped) return;
+    if (journal === null || this.#isStopped) return;
+    this.#noteIfFull(journal.effectsBytes);
+    if (this.#isBusy) return;
     const nowMs = clock.nowMs();
     if (journal.effectsBytes === 0) this.#upToDateAtMs = nowMs;
     const costBytes = Math.max(EFFECTS_MIN_BYTES, journal.imageBytes);
@@ -93,7 +95,7 @@ export class JournalCompactor {
         journal.replaceImage(image, end);
         this.#upToDateAtMs = nowMs;
         // The commands that ran before the state was found full were not checked for growth.
-        const sizeBytes = image.length + (wasFull ? 0 : journal.effectsBytes);
+        const sizeBytes = this.#usedBytes + (wasFull ? 0 : journal.effectsBytes);
         this.#smallestFullBytes = this.isFull
           ? Math.min(this.#smallestFullBytes, sizeBytes)
           : Infinity;
@@ -109,6 +111,12 @@ export class JournalCompactor {
     this.#isStopped = true;
     this.#pause?.cancel();
     this.#exit.stop();
+  }
+
+  /** Keys can grow a lot before the next merge ends, so growth counts from now. */
+  #noteIfFull(effectsBytes: number): void {
+    if (this.#roomBytes > 0 || this.#smallestFullBytes < Infinity) return;
+    this.#smallestFullBytes = this.#usedBytes + effectsBytes;
   }
 
   /** Whether merges keep failing, and far more effects wait for one than a failing leader would log. */
@@ -140,9 +148,14 @@ export class JournalCompactor {
     return Math.max(BACKLOG_MIN_BYTES, OVERSHOOT_SHARE * Math.max(this.#limitBytes, imageBytes));
   }
 
-  /** By how much the state has grown while it was full. */
+  /** By how much the state and the keys have grown while they were full. */
   get #grownBytes(): number {
-    return (this.#node.store.machine?.journal?.imageBytes ?? 0) - this.#smallestFullBytes;
+    return this.#usedBytes - this.#smallestFullBytes;
+  }
+
+  /** The image and the keys, in the state's measure. */
+  get #usedBytes(): number {
+    return this.#limitBytes - this.#roomBytes;
   }
 
   get #limitBytes(): number {

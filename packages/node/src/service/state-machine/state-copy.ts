@@ -5,6 +5,7 @@ import type {
   BatchResult,
   CallKind,
   HandlerFailure,
+  TimerRefusal,
 } from "../../handlers/handler-runner.ts";
 import { decodeOutcome } from "../../handlers/outcome.ts";
 import type { StateJournal } from "../../handlers/state-journal.ts";
@@ -16,6 +17,8 @@ const CATCH_UP_MS = 50;
 const PAUSE_AFTER_FAILURE_MS = 30_000;
 /** A bad release can fail thousands of timers a second, each with the same stack. */
 const TIMER_WARNING_INTERVAL_MS = 10_000;
+/** For each command in that interval. A refused timer does not come back, so more of them are named. */
+const REFUSAL_LINES_MAX = 100;
 
 /**
  * The decoded state in one of the handlers' threads. It follows the committed state in the
@@ -32,8 +35,8 @@ export class StateCopy {
   #isDraft = false;
   #isStopped = false;
   #wantsTimers = false;
-  readonly #timerWarnedAtMs = new Map<string, number>();
-  #unloggedTimerFailures = 0;
+  /** By level and command, because timers that fail together are also retried together. */
+  readonly #timerLines = new Map<string, { sinceMs: number; count: number; unlogged: number }>();
 
   /** @param onIdle Called whenever the thread has finished a batch. */
   constructor(node: ServiceDependencies, kind: CallKind, onIdle: (result: BatchResult) => void) {
@@ -118,7 +121,7 @@ export class StateCopy {
     const kind = this.#kind;
     if (result.kind === "ran") {
       this.#noteLoad(null);
-      for (const failure of result.failures) this.#report(failure);
+      this.#reportAll(result);
       if (kind === "query") return;
       for (const outcome of result.results) {
         if (outcome.length > 0) this.#journal?.skip(kind, decodeOutcome(outcome).effects);
@@ -143,22 +146,42 @@ export class StateCopy {
     log.warn({ code: "application" }, text);
   }
 
+  #reportAll({ failures, refusals = [] }: BatchResult & { kind: "ran" }): void {
+    for (const failure of failures) this.#report(failure);
+    for (const refusal of refusals) this.#reportRefusal(refusal);
+  }
+
   #report(failure: HandlerFailure): void {
-    const { store, log, clock } = this.#node;
+    const { store, log } = this.#node;
     const { name, stack, timerId } = failure;
     store.machine?.activity.noteFailure(failure);
     if (timerId === null) {
       return log.warn({ code: "handler" }, `the ${this.#kind} ${name} failed: ${stack}`);
     }
-    // By command, because timers that fail together are also retried together.
-    const warnedAtMs = this.#timerWarnedAtMs.get(name) ?? -Infinity;
-    if (clock.nowMs() < warnedAtMs + TIMER_WARNING_INTERVAL_MS) {
-      this.#unloggedTimerFailures += 1;
-      return;
-    }
     const text = `the timer ${JSON.stringify(timerId)} is postponed, because its command ${name} failed: ${stack}`;
-    log.warn({ code: "timer", unlogged: this.#unloggedTimerFailures }, text);
-    this.#timerWarnedAtMs.set(name, clock.nowMs());
-    this.#unloggedTimerFailures = 0;
+    this.#logTimer("warn", name, 1, text);
+  }
+
+  /** No client gets this refusal, and it also undoes the next run of a timer that repeats. */
+  #reportRefusal({ timerId, name, refusal }: TimerRefusal): void {
+    this.#node.store.machine?.activity.noteRefusedTimer();
+    const text = `the timer ${JSON.stringify(timerId)} has ended without effect, because its command ${name} refused: ${refusal}`;
+    this.#logTimer("info", name, REFUSAL_LINES_MAX, text);
+  }
+
+  #logTimer(level: "info" | "warn", name: string, maxCount: number, text: string): void {
+    const { log, clock } = this.#node;
+    const lines = this.#timerLines.get(level + name) ?? {
+      sinceMs: -Infinity,
+      count: 0,
+      unlogged: 0,
+    };
+    this.#timerLines.set(level + name, lines);
+    if (clock.nowMs() >= lines.sinceMs + TIMER_WARNING_INTERVAL_MS) {
+      [lines.sinceMs, lines.count] = [clock.nowMs(), 0];
+    }
+    if (++lines.count > maxCount) return void (lines.unlogged += 1);
+    log[level]({ code: "timer", unlogged: lines.unlogged }, text);
+    lines.unlogged = 0;
   }
 }

@@ -221,6 +221,7 @@ export const STATE_MACHINE_MARKS = [
   "effectsAcknowledged",
   "effectPartsApplied",
   "callsInterrupted",
+  "nodesEndedByTimers",
   "loggedCommandsDenied",
   "staleEntriesSkipped",
   "journalsCompacted",
