@@ -1,5 +1,24 @@
 import type { Mutant } from "../mutant.ts";
 
+/** The simulator catches this one and the next too: see scripts/simulate/proof. */
+export const FUTILE_LEADER_MUTANT: Mutant = {
+  rule: 9,
+  name: "followers-protect-a-leader-that-cannot-commit",
+  file: "packages/node/src/raft/futile-leader.ts",
+  find: "isWaitingForCommit(state) ?",
+  replace: "false ?",
+  test: "packages/node/test/raft/sick-members.test.ts",
+};
+
+export const UNWRITTEN_VOTE_MUTANT: Mutant = {
+  rule: 9,
+  name: "campaign-while-the-vote-is-being-written",
+  file: "packages/node/src/raft/election.ts",
+  find: "if (isWritingVote(state))",
+  replace: "if (false)",
+  test: "packages/node/test/raft/sick-members.test.ts",
+};
+
 /** Elections and terms: rules 1 to 14. */
 export const ELECTION_MUTANTS: readonly Mutant[] = [
   {
@@ -65,6 +84,8 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     find: 'message.type === "AppendEntries"',
     replace: "false",
   },
+  FUTILE_LEADER_MUTANT,
+  UNWRITTEN_VOTE_MUTANT,
   {
     rule: 10,
     name: "loyalty-even-against-the-leaders-wish",

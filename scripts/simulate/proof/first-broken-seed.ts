@@ -1,15 +1,33 @@
 /**
- * Prints the first of some runs of one kind that breaks an expected invariant, after those that
- * broke another. A mutant is planted by the caller.
+ * Prints the first of some runs of one kind that breaks an expected invariant with an expected
+ * message, after those that broke another. A mutant is planted by the caller.
  */
+import type { NodeParts } from "@quorate/sim";
 import { InvariantViolation, simulate, simulateCopies, simulateLateVolumes } from "@quorate/sim";
+import { RaftCore } from "../../../packages/node/src/raft/index.ts";
+import { planForSeed } from "../../../packages/sim/src/campaign/simulation.ts";
 
-const overrides = { [process.argv[3] ?? "applications"]: true };
-const expected = new RegExp(process.argv[4] ?? "", "u");
+const [runsMax = "", kind = "", expected = "", says = ""] = process.argv.slice(2);
+const overrides = kind === "lastingFaults" ? ({ fabric: "messages" } as const) : { [kind]: true };
+
+/** The rules of a step would catch a bug of the core first, and leave the other checks untested. */
+const coreParts: NodeParts = {
+  createCore: (...given) => new RaftCore(...given),
+  judgesSteps: new RegExp(expected, "u").test("Rules Of A Step"),
+};
+const parts = kind === "lastingFaults" ? coreParts : {};
+
+/** Lasting faults must be able to make two members sick, beside a healthy majority. */
+function isOfUse(seed: number): boolean {
+  if (kind !== "lastingFaults") return true;
+  const { faults, configuration } = planForSeed(seed, overrides);
+  if (faults.has("clockDrift") || faults.has("plainElections")) return false;
+  return faults.has("lasting") && configuration.voters.length >= 5;
+}
 
 async function runSeed(seed: number): Promise<{ invariant: string; message: string } | null> {
-  const run = { copies: simulateCopies, volumes: simulateLateVolumes }[process.argv[3] ?? ""];
-  if (run === undefined) return (await simulate(seed, { overrides })).failure;
+  const run = { copies: simulateCopies, volumes: simulateLateVolumes }[kind];
+  if (run === undefined) return (await simulate(seed, { overrides, parts })).failure;
   try {
     await run(seed);
     return null;
@@ -19,14 +37,15 @@ async function runSeed(seed: number): Promise<{ invariant: string; message: stri
   }
 }
 
-for (let seed = 1; seed <= Number(process.argv[2]); seed++) {
+for (let seed = 1, runs = 0; runs < Number(runsMax); seed++) {
+  if (!isOfUse(seed)) continue;
+  runs++;
   const failure = await runSeed(seed);
   if (failure === null) continue;
-  const summary = `seed ${seed} broke "${failure.invariant}"`;
-  if (!expected.test(failure.invariant)) {
-    process.stdout.write(`skipped: ${summary}\n`);
-    continue;
-  }
-  process.stdout.write(`${summary}: ${failure.message}`);
-  break;
+  const { invariant, message } = failure;
+  const isExpected =
+    new RegExp(expected, "u").test(invariant) && new RegExp(says, "u").test(message);
+  const summary = `seed ${seed} broke "${invariant}": ${message}\n`;
+  process.stdout.write(isExpected ? summary : `skipped: ${summary}`);
+  if (isExpected) break;
 }

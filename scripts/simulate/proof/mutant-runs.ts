@@ -3,34 +3,50 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { promisify } from "node:util";
+import { killOnExit } from "@quorate/testkit/process-exit";
 import { MutantEnvironment } from "../../mutants/environment.ts";
 import type { Mutant } from "../../mutants/mutant.ts";
 import { HEAP_FLAGS } from "../../test/heap-flags.ts";
 
-const SEEDS = 200;
+type Kind =
+  | "applications"
+  | "permissions"
+  | "stateMachines"
+  | "etcd"
+  | "volumes"
+  | "copies"
+  | "lastingFaults";
+
+interface Search {
+  /** The bug must be found within this many runs. */
+  readonly runsMax?: number;
+  /** What the violation's message must match. */
+  readonly says?: RegExp;
+}
 
 /**
- * Plants `mutant` in runs of one kind, and returns the first seed that breaks an invariant whose name
+ * Plants `mutant` in runs of one kind, and reports the first seed that breaks an invariant whose name
  * matches `expected`, or fails the test. A bug may break other invariants too, and which one a seed
  * meets first changes with the timing of messages, so the search continues past those.
  */
 export async function firstBrokenSeed(
   t: TestContext,
   mutant: Mutant,
-  kind: "applications" | "permissions" | "stateMachines" | "etcd" | "volumes" | "copies",
+  kind: Kind,
   expected: RegExp,
-): Promise<number> {
+  { runsMax = 200, says = /^/u }: Search = {},
+): Promise<void> {
   const environment = await MutantEnvironment.open(mutant);
   t.after(() => environment.close());
   const program = join(import.meta.dirname, "first-broken-seed.ts");
-  const args = [...HEAP_FLAGS, program, String(SEEDS), kind, expected.source];
-  const { stdout } = await promisify(execFile)(process.execPath, args, {
+  const args = [...HEAP_FLAGS, program, String(runsMax), kind, expected.source, says.source];
+  const search = promisify(execFile)(process.execPath, args, {
     env: environment.variables,
     signal: t.signal,
   });
+  killOnExit(search.child);
+  const { stdout } = await search;
   assert.equal(await environment.checkApplied(), null);
   t.diagnostic(stdout);
-  const seed = /^seed (\d+) broke/mu.exec(stdout)?.[1];
-  assert.ok(seed !== undefined, `none of ${SEEDS} seeds broke ${expected.source}`);
-  return Number(seed);
+  assert.match(stdout, /^seed \d+ broke/mu, `none of ${runsMax} runs broke ${expected.source}`);
 }
