@@ -79,7 +79,7 @@ async function runInProcess(
   process.on("SIGINT", stop);
   process.on("SIGTERM", stop);
   onParentStop(stop);
-  const line = new ProgressLine();
+  const line = new ProgressLine(options.json);
   const evidence = await runChaos({
     options,
     faults: FAULTS,

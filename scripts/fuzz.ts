@@ -10,7 +10,7 @@ import { INTERRUPTED, printHelp, runMain } from "./terminal/read-options.ts";
 
 async function fuzz(options: Arguments): Promise<number> {
   const { seed, workers, targets, minutes, json } = options;
-  const progress = new ProgressLine();
+  const progress = new ProgressLine(json);
   const run = new FuzzRun({
     seed,
     workers,

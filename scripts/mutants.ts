@@ -9,13 +9,8 @@ import type { MutantResult } from "./mutants/try-mutant.ts";
 import { tryMutant } from "./mutants/try-mutant.ts";
 import type { TestRef } from "./rules/rule-tests.ts";
 import { readRuleTests } from "./rules/rule-tests.ts";
-import {
-  INTERRUPTED,
-  parseOptions,
-  printHelp,
-  runMain,
-  UsageError,
-} from "./terminal/read-options.ts";
+import { parseOptions, printHelp, runMain, UsageError } from "./terminal/read-options.ts";
+import { stoppedExitCode } from "./terminal/time-limit.ts";
 
 const HELP = `Usage: npm run mutants [-- options]
 
@@ -78,13 +73,18 @@ async function tryAll(
   tests: ReadonlyMap<string, readonly TestRef[]>,
 ): Promise<number> {
   const waiting = [...mutants];
-  let caught = 0;
+  let [tried, caught] = [0, 0];
+  // Exit normally, so that no child process outlives this one.
+  for (const signal of ["SIGINT", "SIGTERM"] as const) {
+    process.once(signal, () => process.exit(stoppedExitCode(caught < tried)));
+  }
   const work = async (): Promise<void> => {
     for (let mutant = waiting.shift(); mutant !== undefined; mutant = waiting.shift()) {
       const { test, rule } = mutant;
       const mutantTests =
         test === undefined ? tests.get(String(rule)) : [{ file: test, title: null }];
       const result = await tryMutant(mutant, mutantTests ?? []);
+      tried += 1;
       if (result.kind === "caught") caught += 1;
       process.stdout.write(`${describe(mutant)} ${formatResult(result)}\n`);
     }
@@ -101,10 +101,6 @@ async function main(): Promise<number> {
   if (values.list) {
     for (const mutant of mutants) process.stdout.write(`${describe(mutant)} ${mutant.file}\n`);
     return 0;
-  }
-  // Exit normally, so that no child process outlives this one.
-  for (const signal of ["SIGINT", "SIGTERM"] as const) {
-    process.once(signal, () => process.exit(INTERRUPTED));
   }
   const caught = await tryAll(mutants, await readRuleTests());
   process.stdout.write(`mutants: ${caught} of ${mutants.length} caught\n`);

@@ -1,11 +1,9 @@
 /** Runs the long proofs, in full or in part, and reports which passed. */
 import "./terminal/closed-output.ts";
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { join } from "node:path";
 import { commitSeed } from "./commit-seed.ts";
-import type { Proof } from "./prove/proofs.ts";
+import type { Part, Proof } from "./prove/proofs.ts";
 import { PROOFS } from "./prove/proofs.ts";
+import { type ProofRun, runProof } from "./prove/run-proof.ts";
 import {
   INTERRUPTED,
   parseOptions,
@@ -16,56 +14,29 @@ import {
   wholeNumber,
 } from "./terminal/read-options.ts";
 
+const NAME_COLUMNS = 15;
+
 const HELP = `Usage: npm run prove [-- [options] [proof ...]]
 
 Runs the long proofs. By default it runs all of them:
 
 ${PROOFS.map(describe).join("\n")}
 
-  --part           run a part of each proof, chosen by the commit (the second duration above)
+  --part           run a part of each proof, chosen by the commit (its limit is the second duration)
   --seed <n>       run the part that this seed chooses
   --help           show this help
 
   npm run prove -- chaos fuzz
   npm run prove -- --part
 
-Durations are for two cores. A failed proof does not stop the others. Exits 1 if any failed,
-77 if all were skipped, 2 for invalid arguments, 130 after Ctrl-C, and otherwise 0.
+Durations are for two cores. A part that reaches its limit is cut, and fails only if it has found a
+failure by then. A failed proof does not stop the others. Exits 1 if any failed, 77 if all were
+skipped or cut, 2 for invalid arguments, 130 after Ctrl-C, and otherwise 0.
 `;
 
 function describe({ name, description, whole, part }: Proof): string {
-  const minutes = [whole.minutes, part?.("0").minutes ?? "-"].map((one) => String(one).padStart(4));
-  return `  ${name.padEnd(9)}${minutes.join(" /")} min  ${description}`;
-}
-
-/**
- * How a proof shares the machine. The output of one in the `background` is printed when it ends.
- * Those that run `beside` it have a lower CPU priority.
- */
-type Placement = "alone" | "background" | "beside";
-
-/** Runs a script as its npm command would; Ctrl-C reaches it too. Resolves to its exit code. */
-async function runScript(
-  [script = "", ...args]: readonly string[],
-  placement: Placement,
-): Promise<number> {
-  const command = ["--conditions=@quorate/source", join(import.meta.dirname, script), ...args];
-  const child =
-    placement === "beside"
-      ? spawn("nice", ["-n", "5", process.execPath, ...command], { stdio: "inherit" })
-      : spawn(process.execPath, command, { stdio: placement === "alone" ? "inherit" : "pipe" });
-  const output: Buffer[] = [];
-  for (const stream of [child.stdout, child.stderr]) {
-    stream?.on("data", (chunk: Buffer) => output.push(chunk));
-  }
-  const stop = (): void => {
-    child.kill("SIGTERM");
-  };
-  process.once("SIGTERM", stop);
-  const [code] = (await once(child, "close")) as [number | null];
-  process.off("SIGTERM", stop);
-  process.stdout.write(Buffer.concat(output));
-  return code ?? INTERRUPTED;
+  const minutes = [whole.minutes, part?.minutes ?? "-"].map((one) => String(one).padStart(4));
+  return `  ${name.padEnd(NAME_COLUMNS)}${minutes.join(" /")} min  ${description}`;
 }
 
 function readArguments(): { proofs: readonly Proof[]; seed: string | null } | null {
@@ -103,36 +74,37 @@ async function main(): Promise<number> {
     });
   }
   const lines: string[] = [];
-  const counts = { ok: 0, skip: 0, FAIL: 0 };
-  const prove = async ({ name, whole, part }: Proof, placement: Placement): Promise<void> => {
+  const counts = { ok: 0, cut: 0, skip: 0, FAIL: 0 };
+  const prove = async ({ name, whole, part }: Proof): Promise<void> => {
     if (isInterrupted) return;
-    const { command, minutes } = seed === null ? whole : (part?.(seed) ?? whole);
-    process.stdout.write(`\n${name}: about ${minutes} min\n`);
+    const isWhole = seed === null || part === undefined;
+    const duration = isWhole ? `about ${whole.minutes}` : `at most ${part.minutes}`;
+    process.stdout.write(`\n${name}: ${duration} min\n`);
     const began = performance.now();
-    const code = await runScript(command, placement);
-    const outcome = code === 0 ? "ok" : code === SKIPPED ? "skip" : "FAIL";
+    const outcome = await runProof(isWhole ? whole : partRun(name, part, seed));
     counts[outcome] += 1;
     const took = ((performance.now() - began) / 60_000).toFixed(1);
-    lines.push(`${outcome.padEnd(4)} ${name.padEnd(9)} ${took.padStart(5)} min`);
+    lines.push(`${outcome.padEnd(4)} ${name.padEnd(NAME_COLUMNS)} ${took.padStart(5)} min`);
   };
-  // The simulator uses every core, and its results do not depend on its speed.
-  const simulated = proofs.filter(({ whole }) => whole.command[0] === "simulate.ts");
-  const light =
-    seed === null || simulated.length === 0
-      ? []
-      : proofs.filter(({ isPartLight }) => isPartLight === true);
-  const background = light.map((proof) => prove(proof, "background"));
-  for (const proof of simulated) await prove(proof, light.length === 0 ? "alone" : "beside");
-  await Promise.all(background);
-  for (const proof of proofs) {
-    if (!light.includes(proof) && !simulated.includes(proof)) await prove(proof, "alone");
-  }
+  const together = seed === null ? [] : proofs.filter(({ part }) => part?.cores !== undefined);
+  await Promise.all(together.map(prove));
+  for (const proof of proofs) if (!together.includes(proof)) await prove(proof);
   process.stdout.write(`\n${lines.join("\n")}\n`);
   if (isInterrupted) return INTERRUPTED;
+  const cut = counts.cut === 0 ? "" : `, and ${counts.cut} had found nothing when time was up`;
   const repeatHint = seed === null ? "" : `   to repeat: npm run prove -- --seed ${seed}`;
-  process.stdout.write(`prove: ${counts.ok} of ${proofs.length} passed${repeatHint}\n`);
+  process.stdout.write(`prove: ${counts.ok} of ${proofs.length} passed${cut}${repeatHint}\n`);
   if (counts.FAIL > 0) return 1;
   return counts.ok > 0 ? 0 : SKIPPED;
+}
+
+function partRun(name: string, part: Part, seed: string): ProofRun {
+  return {
+    command: part.command(seed),
+    label: name,
+    yieldsCpu: part.cores === "spare",
+    timeUp: part.endsInTime === true ? undefined : AbortSignal.timeout(part.minutes * 60_000),
+  };
 }
 
 await runMain("npm run prove", main);

@@ -19,7 +19,8 @@ import type { ReportContext } from "./simulate/report.ts";
 import { campaignJson, campaignText, progressLine, seedJson, seedText } from "./simulate/report.ts";
 import { crashedOutcome, SeedPool } from "./simulate/seed-pool.ts";
 import { ProgressLine } from "./terminal/progress-line.ts";
-import { INTERRUPTED, printHelp, runMain } from "./terminal/read-options.ts";
+import { printHelp, runMain } from "./terminal/read-options.ts";
+import { stoppedExitCode } from "./terminal/time-limit.ts";
 
 /** The state of one invocation. */
 class Command {
@@ -27,7 +28,7 @@ class Command {
   readonly #origin: FailureOrigin;
   readonly #pool: SeedPool;
   readonly #record = new FailureRecord("simulate");
-  readonly #progress = new ProgressLine();
+  readonly #progress: ProgressLine;
   readonly #interruption = Promise.withResolvers<void>();
   #isInterrupted = false;
   #missedCanaries: readonly string[] = [];
@@ -37,6 +38,7 @@ class Command {
 
   constructor(args: Arguments) {
     this.#args = args;
+    this.#progress = new ProgressLine(args.json);
     const { overrides, canary } = args;
     this.#origin = { commit: this.#record.commit, overrides, more: canary ? ["--canary"] : [] };
     this.#pool = new SeedPool(args.workers);
@@ -51,7 +53,7 @@ class Command {
     try {
       const { seed } = this.#args;
       const passed = await (seed === null ? this.#runCampaign() : this.#replay(seed));
-      if (this.#isInterrupted) return INTERRUPTED;
+      if (this.#isInterrupted) return stoppedExitCode(!passed);
       return passed ? 0 : 1;
     } finally {
       this.#progress.clear();

@@ -3,7 +3,8 @@ import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { SKIPPED } from "../terminal/read-options.ts";
-import { PROOFS } from "./proofs.ts";
+import { PLANTED_BUG_TESTS, PROOFS } from "./proofs.ts";
+import { runProof } from "./run-proof.ts";
 
 test("the scheduled CI workflow has a job for every verification suite", () => {
   const workflow = readFileSync(
@@ -14,6 +15,32 @@ test("the scheduled CI workflow has a job for every verification suite", () => {
     workflow.match(/(?<=^ +- )[a-z-]+$/gmu),
     PROOFS.map(({ name }) => name),
   );
+});
+
+test("the limits of all parts add up to five minutes at most", () => {
+  const parts = PROOFS.flatMap(({ part }) => part ?? []);
+  const together = Math.max(...parts.map((one) => (one.cores === undefined ? 0 : one.minutes)));
+  const alone = parts.reduce((sum, one) => sum + (one.cores === undefined ? one.minutes : 0), 0);
+  assert.ok(together + alone <= 5, `${together} + ${alone} minutes`);
+});
+
+test("the part of the proof bugs draws one planted bug of a file that has many", () => {
+  const file = "scripts/simulate/proof/application-bugs.test.ts";
+  const part = PROOFS.find(({ name }) => name === "bugs")?.part;
+  const seed = PLANTED_BUG_TESTS.indexOf(file) + PLANTED_BUG_TESTS.length;
+  const command = part?.command(String(seed)) ?? [];
+  assert.deepEqual(command.slice(0, -1), ["test.ts", "--long", file, "--name"]);
+  assert.match(command.at(-1) ?? "", /^\^simulations .* catch the mutant [a-z-]+\$$/u);
+});
+
+test("a part whose time is up is cut, and one that ends by itself has its own outcome", async () => {
+  const time = new AbortController();
+  const endless = ["simulate.ts", "--seeds", "100000"];
+  const cut = runProof({ command: endless, label: "endless", timeUp: time.signal });
+  time.abort();
+  assert.equal(await cut, "cut");
+  const timeUp = new AbortController().signal;
+  assert.equal(await runProof({ command: ["test.ts", "--no"], label: "wrong", timeUp }), "FAIL");
 });
 
 test("a proof counts as skipped only if it has checked nothing, and has not failed", () => {

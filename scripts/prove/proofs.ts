@@ -1,22 +1,36 @@
+import { execFileSync } from "node:child_process";
+import { join } from "node:path";
+import { titlePattern } from "../mutants/try-mutant.ts";
 import { findTests, tierOf } from "../test/test-files.ts";
 
-/** One way to run a proof. */
-interface Run {
+interface Whole {
   /** Its usual duration on two cores. */
   readonly minutes: number;
   /** A file in scripts/, and its arguments. */
   readonly command: readonly string[];
 }
 
+/** A fixed amount of a proof's work, which a seed selects. */
+export interface Part {
+  /** Its limit. What the work costs depends on the seed, so the part is cut after this long. */
+  readonly minutes: number;
+  /** Whether it is never cut, because its duration does not depend on the seed. */
+  readonly endsInTime?: boolean;
+  /**
+   * Parts that set this run at the same time: the one that is `first` leaves cores idle, and the
+   * others use what is `spare`, because their results do not depend on their speed.
+   */
+  readonly cores?: "first" | "spare";
+  readonly command: (seed: string) => readonly string[];
+}
+
 /** A correctness check that takes minutes, and so is not part of `npm test`. */
 export interface Proof {
   readonly name: string;
   readonly description: string;
-  readonly whole: Run;
-  /** A shorter run, selected by `seed`. Absent if the proof needs an idle machine, root, or large downloads. */
-  readonly part?: (seed: string) => Run;
-  /** Whether the shorter run leaves cores idle, so that the simulator can run at the same time. */
-  readonly isPartLight?: boolean;
+  readonly whole: Whole;
+  /** Absent if the proof needs an idle machine, root, or large downloads. */
+  readonly part?: Part;
 }
 
 /** Tests that have a long form (`npm test -- --long`), as parts of their paths. */
@@ -53,70 +67,67 @@ export const PLANTED_BUG_TESTS: readonly string[] = (await findTests()).filter(
   (file) => tierOf(file) === "proof",
 );
 
+/** The limit of the parts that share the spare cores. */
+const SHARED_MINUTES = 2.7;
+
 export const PROOFS: readonly Proof[] = [
   {
     name: "simulate",
     description: "1,000 simulated clusters under every fault; all invariants after every event",
     whole: { minutes: 12, command: ["simulate.ts", "--seeds", "1000"] },
-    part: (seed) => ({
-      minutes: 2.5,
-      command: ["simulate.ts", "--seeds", "200", "--from", seed],
-    }),
+    part: simulatedPart(25),
   },
   {
     name: "applications",
     description:
       "simulated programs keep their watches and locks while clusters are rebuilt and restored",
     whole: { minutes: 45, command: ["simulate.ts", "--applications", "--seeds", "300"] },
-    part: (seed) => ({
-      minutes: 5,
-      command: ["simulate.ts", "--applications", "--seeds", "30", "--from", seed],
-    }),
+    part: simulatedPart(2, "--applications"),
   },
   {
     name: "state-machines",
     description:
       "simulated state machines keep each acknowledged effect, while their code changes and nodes fail",
     whole: { minutes: 5, command: ["simulate.ts", "--state-machines", "--seeds", "300"] },
-    part: (seed) => ({
-      minutes: 0.5,
-      command: ["simulate.ts", "--state-machines", "--seeds", "15", "--from", seed],
-    }),
+    part: simulatedPart(3, "--state-machines"),
   },
   {
     name: "permissions",
     description:
       "simulated users get exactly what the log permits, while permissions change and nodes fail",
     whole: { minutes: 5, command: ["simulate.ts", "--permissions", "--seeds", "300"] },
-    part: (seed) => ({
-      minutes: 0.5,
-      command: ["simulate.ts", "--permissions", "--seeds", "15", "--from", seed],
-    }),
+    part: simulatedPart(5, "--permissions"),
   },
   {
     name: "etcd-sessions",
     description:
       "simulated clients of etcd's API have each write applied at most once, while nodes fail",
     whole: { minutes: 4, command: ["simulate.ts", "--etcd", "--seeds", "300"] },
-    part: (seed) => ({
-      minutes: 0.3,
-      command: ["simulate.ts", "--etcd", "--seeds", "12", "--from", seed],
-    }),
+    part: simulatedPart(5, "--etcd"),
   },
   {
     name: "fuzz",
     description:
       "the parsers of external input survive mutated bytes, at a cost proportional to their size",
     whole: { minutes: 5, command: ["fuzz.ts", "--minutes", "5"] },
-    part: (seed) => ({ minutes: 0.8, command: ["fuzz.ts", "--minutes", "0.75", "--seed", seed] }),
+    part: {
+      minutes: 0.4,
+      endsInTime: true,
+      command: (seed) => ["fuzz.ts", "--minutes", "0.3", "--seed", seed],
+    },
   },
   {
     name: "chaos",
-    isPartLight: true,
     description:
       "real processes under every fault that this machine allows; the history is checked",
     whole: { minutes: 11, command: ["chaos.ts", "--minutes", "10"] },
-    part: (seed) => ({ minutes: 3.5, command: ["chaos.ts", "--minutes", "3", "--seed", seed] }),
+    part: {
+      minutes: 2.7,
+      cores: "first",
+      endsInTime: true,
+      // A kind of fault that has not taken effect by then gets up to a minute more.
+      command: (seed) => ["chaos.ts", "--minutes", "1.5", "--seed", seed],
+    },
   },
   {
     name: "power-cut",
@@ -152,7 +163,7 @@ export const PROOFS: readonly Proof[] = [
     description:
       "the tests that have a long form: power cuts, large states, the course's labs, the stories",
     whole: { minutes: 25, command: ["test.ts", "--long", ...LONG_TESTS] },
-    part: (seed) => ({ minutes: 1, command: ["test.ts", "--long", pick(LONG_TESTS, seed)] }),
+    part: { minutes: 0.6, command: (seed) => ["test.ts", "--long", pick(LONG_TESTS, seed)] },
   },
   {
     name: "manual",
@@ -171,7 +182,7 @@ export const PROOFS: readonly Proof[] = [
     description:
       "the installed package runs clusters on the oldest and newest release of each major Node.js",
     whole: { minutes: 4, command: ["runtimes.ts"] },
-    part: () => ({ minutes: 0.7, command: ["runtimes.ts", "oldest"] }),
+    part: { minutes: 0.7, endsInTime: true, command: () => ["runtimes.ts", "oldest"] },
   },
   {
     name: "deploy",
@@ -198,26 +209,41 @@ export const PROOFS: readonly Proof[] = [
   },
   {
     name: "bugs",
-    isPartLight: true,
     description: "the simulator and the fuzzer find bugs that are planted in the product",
     whole: { minutes: 18, command: ["test.ts", "--long", "/proof/"] },
-    part: (seed) => ({
-      minutes: 1.5,
-      command: ["test.ts", "--long", pick(PLANTED_BUG_TESTS, seed)],
-    }),
+    part: { minutes: SHARED_MINUTES, cores: "spare", command: drawPlantedBug },
   },
   {
     name: "mutants",
     description:
       "a test fails for each broken Raft rule, past bug and disabled safeguard of a command",
     whole: { minutes: 14, command: ["mutants.ts"] },
-    part: (seed) => ({
-      minutes: 0.5,
-      command: ["mutants.ts", "--random", "10", "--seed", seed],
-    }),
+    part: { minutes: 0.6, command: (seed) => ["mutants.ts", "--random", "5", "--seed", seed] },
   },
 ];
 
-function pick(names: readonly string[], seed: string): string {
+function simulatedPart(seeds: number, ...kind: readonly string[]): Part {
+  const size = ["--seeds", String(seeds), "--workers", "1"];
+  return {
+    minutes: SHARED_MINUTES,
+    cores: "spare",
+    command: (seed) => ["simulate.ts", ...kind, ...size, "--from", seed],
+  };
+}
+
+/** One test of one file, because some files plant dozens of bugs. */
+function drawPlantedBug(seed: string): readonly string[] {
+  const file = pick(PLANTED_BUG_TESTS, seed);
+  const lister = [
+    "--conditions=@quorate/source",
+    join(import.meta.dirname, "test-titles.ts"),
+    file,
+  ];
+  const titles = execFileSync(process.execPath, lister, { encoding: "utf8" }).trimEnd().split("\n");
+  const title = pick(titles, Math.floor(Number(seed) / PLANTED_BUG_TESTS.length));
+  return ["test.ts", "--long", file, "--name", titlePattern(title)];
+}
+
+function pick(names: readonly string[], seed: string | number): string {
   return names[Number(seed) % names.length] ?? "";
 }

@@ -10,6 +10,7 @@ import { until } from "@quorate/testkit/eventually";
 import { MutantEnvironment } from "../mutants/environment.ts";
 import { UsageError } from "../terminal/read-options.ts";
 import { script } from "../terminal/run-script.ts";
+import { TIME_UP_SIGNAL } from "../terminal/time-limit.ts";
 import { parseArguments } from "./arguments.ts";
 
 const { run, start } = script("simulate");
@@ -45,6 +46,15 @@ test("simulate: Ctrl-C prints what was found so far and exits 130", async (t) =>
   assert.equal(code, 130);
   assert.match(await stdout, /interrupted\nFAILED/u);
   assert.match(savedBy(t, await stdout), /^commit .*replay it: npm run simulate -- --seed \d/msu);
+});
+
+test("simulate: a campaign that is cut after a failure has failed", async (t) => {
+  const child = start("--canary", "--seeds", "100000", "--workers", "1");
+  const stdout = text(child.stdout);
+  await once(child.stderr, "data");
+  child.kill(TIME_UP_SIGNAL);
+  assert.deepEqual(await once(child, "exit"), [1, null]);
+  assert.match(savedBy(t, await stdout), /replay it: /u);
 });
 
 test("simulate: if a seed crashes its worker thread, the seed is saved with the git commit and a command to replay it", async (t) => {

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { finished } from "node:stream/promises";
 import { run as runTests } from "node:test";
 import { spec, type TestEvent } from "node:test/reporters";
+import { isTimeUp, stoppedExitCode } from "../terminal/time-limit.ts";
 import type { Durations } from "./durations.ts";
 import { FileQueue } from "./file-queue.ts";
 import { HEAP_FLAGS } from "./heap-flags.ts";
@@ -43,6 +44,7 @@ export class TestRun {
   readonly #timings: TestTiming[] = [];
   readonly #durations = new Map<string, number>();
   #summaryEvent: TestEvent | null = null;
+  #hasFailed = false;
 
   constructor(options: TestRunOptions) {
     this.#options = options;
@@ -141,7 +143,7 @@ export class TestRun {
     for (const [key, value] of this.#counts) this.#print(`${key} ${Number(value.toFixed(0))}`);
     this.#reporter.end();
     await shown;
-    if (this.#options.interrupted.aborted) return 130;
+    if (this.#options.interrupted.aborted) return stoppedExitCode(this.#hasFailed);
     const failed = this.#count("fail") + this.#count("cancelled");
     return failed === 0 && this.#count("tests") > 0 ? 0 : 1;
   }
@@ -162,7 +164,12 @@ export class TestRun {
       this.#summaryEvent = event;
       return;
     }
-    if (type === "test:fail" && !this.#options.interrupted.aborted) this.#options.onFailure?.(data);
+    // A test that is cut has not failed.
+    if (isTimeUp()) return;
+    if (type === "test:fail" && !this.#options.interrupted.aborted) {
+      this.#hasFailed = true;
+      this.#options.onFailure?.(data);
+    }
     if ((type === "test:pass" || type === "test:fail") && data.nesting === 0) {
       const { name, file = "", details } = data;
       this.#timings.push({ title: name, file, durationMs: details.duration_ms });

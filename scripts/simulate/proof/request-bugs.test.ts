@@ -5,7 +5,6 @@ import { LOST_CHANGE_MUTANT } from "../../mutants/catalogue/generated-requests.t
 import { MutantEnvironment } from "../../mutants/environment.ts";
 import { script } from "../../terminal/run-script.ts";
 
-/** CI runs 200. */
 const SEEDS = "60";
 
 test("simulations catch a bug where a snapshot loses a change whose revision equals the compaction revision", async (t) => {
