@@ -140,8 +140,8 @@ export const SIMULATED_APPLICATION_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "holder-counts-lease-from-the-answer",
     file: `${CLIENT}/store/lease.ts`,
-    find: "this.#renew({ ...sent, ttlMs })",
-    replace: "this.#renew({ ...sent, sentAtMs: this.#nowMs(), ttlMs })",
+    find: "this.#renew(renewal)",
+    replace: "this.#renew({ ...renewal, sentAtMs: this.#nowMs() })",
     test: LOCKS,
   },
 ];

@@ -40,6 +40,11 @@ export interface CallRequest<Result> {
    */
   readonly allowedReplyDelayMs?: () => number;
   /**
+   * Set if a reply still counts after the call has left a silent node. Called at that moment, and
+   * returns the `extractResult` for that attempt.
+   */
+  readonly lateResultExtractor?: () => (reply: ClientReply) => Result | null;
+  /**
    * Set if the caller can do without this request. An interactive client of a slow cluster then
    * ends it with a {@link LeaderStalledError} if the leader does not commit it in the usual time.
    */

@@ -26,14 +26,14 @@ export class CurrentAttempt implements LinkRequestHandlers {
    * alive. This function cancels that work. Null if neither is running.
    */
   stopProbing: (() => void) | null = null;
-  readonly #call: AttemptOwner;
+  owner: AttemptOwner;
 
   constructor(
-    call: AttemptOwner,
+    owner: AttemptOwner,
     endpoint: string,
     initial: Pick<CurrentAttempt, "waitStartMs" | "isOnReusedConnection" | "isResendable">,
   ) {
-    this.#call = call;
+    this.owner = owner;
     this.endpoint = endpoint;
     this.waitStartMs = initial.waitStartMs;
     this.isOnReusedConnection = initial.isOnReusedConnection;
@@ -41,10 +41,10 @@ export class CurrentAttempt implements LinkRequestHandlers {
   }
 
   onReply(reply: ClientReply): void {
-    this.#call.onReply(this.endpoint, reply);
+    this.owner.onReply(this.endpoint, reply);
   }
 
   onFailure(error: ConnectionError, sent: boolean): void {
-    this.#call.onConnectionFailed(this.endpoint, error, sent);
+    this.owner.onConnectionFailed(this.endpoint, error, sent);
   }
 }
