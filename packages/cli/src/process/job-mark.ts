@@ -8,8 +8,8 @@ import { closeSync, constants, openSync, readFileSync, readlinkSync, unlinkSync 
  */
 export class JobMark {
   /** It is unique, so that a job within this one does not overwrite the variable. */
-  readonly #name = `QUORATE_JOB_${randomUUID().replaceAll("-", "")}`;
-  readonly environment: Readonly<Record<string, string>> = { [this.#name]: "1" };
+  readonly name: string = `QUORATE_JOB_${randomUUID().replaceAll("-", "")}`;
+  readonly environment: Readonly<Record<string, string>> = { [this.name]: "1" };
   #descriptor: number | null = null;
 
   /**
@@ -17,7 +17,7 @@ export class JobMark {
    * is disposed. There are none where /dev/shm is missing, as on macOS.
    */
   openDescriptors(cleanup: DisposableStack): ("ignore" | number)[] {
-    const path = `/dev/shm/${this.#name}`;
+    const path = `/dev/shm/${this.name}`;
     try {
       const file = openSync(path, constants.O_RDONLY | constants.O_CREAT | constants.O_EXCL, 0o600);
       cleanup.adopt(file, closeSync);
@@ -40,7 +40,7 @@ export class JobMark {
 
   #isIn(read: () => string): boolean {
     try {
-      return read().includes(this.#name);
+      return read().includes(this.name);
     } catch {
       // The process has exited, belongs to another user, or has no such descriptor.
       return false;
