@@ -35,3 +35,20 @@ test("diff: two different values of 200,000 lines are shown as a full replacemen
   const lines = (name: string): string[] => Array.from({ length: 200_000 }, () => name);
   assert.equal(lineDiff(lines("a"), lines("b")).length, 400_000);
 });
+
+test("diff: long additions and removals leave the other lines alone, also beside an edit", () => {
+  const entries = (from: number, count: number): string[] =>
+    Array.from({ length: count }, (_, at) => ["{", `id ${from + at}`, "}"]).flat();
+  const short = ["version 1", ...entries(0, 1000), "end"];
+  const long = ["version 2", ...entries(5000, 900), ...entries(0, 1900), "end"];
+  const signed = (sign: string, before: string[], after: string[]): string[] =>
+    lineDiff(before, after).flatMap((line) => (line.sign === sign ? [line.text] : []));
+  assert.deepEqual(
+    [signed("-", short, long), signed("+", long, short)],
+    [["version 1"], ["version 1"]],
+  );
+  assert.deepEqual(
+    [signed("+", short, long).length, signed("-", long, short).length],
+    [5401, 5401],
+  );
+});
