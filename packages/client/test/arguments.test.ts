@@ -3,7 +3,14 @@ import { test, type TestContext } from "node:test";
 import { runInNewContext } from "node:vm";
 
 import type { ClientRequest } from "@quorate/wire";
-import { type ByteSource, json, op, QuorateClient, RequestError } from "@quorate/client/lib";
+import {
+  ALL_KEYS,
+  type ByteSource,
+  json,
+  op,
+  QuorateClient,
+  RequestError,
+} from "@quorate/client/lib";
 import { cluster, type ScriptedCluster } from "./scripted-node.ts";
 
 interface Fixture {
@@ -133,6 +140,17 @@ test("invalid options are rejected before anything is sent, and the connection s
     ["ifRevision", "put", "k", "v", { ifRevision: -1 }],
     ["ifRevision", "put", "k", "v", { ifRevision: 2 ** 53 }],
     ["ifRevision", "delete", "k", { ifRevision: "12" }],
+    ["ifRevision", "put", "k", "v", { ifRevision: undefined }],
+    ["ifRevision", "delete", "k", { ifRevision: undefined, prevKv: true }],
+    ["options", "deleteRange", "k", { ifRevision: undefined }],
+    ["options", "increment", "k", { ifRevision: undefined }],
+    ["transaction.compare", "txn", { compare: undefined, success: [op.put("k", "v")] }],
+    [
+      "expectedConfigurationIndex",
+      "changeMembers",
+      { kind: "remove", id: "n1" },
+      { expectedConfigurationIndex: undefined },
+    ],
     ["maxStalenessMs", "get", "k", { maxStalenessMs: -1 }],
     ["maxStalenessMs", "get", "k", { maxStalenessMs: "5s" }],
     ["consistency", "get", "k", { consistency: "eventual" }],
@@ -225,7 +243,8 @@ test("the client treats a null option as unset, and lets put() and get() share o
   await client.get("k", shared);
   const calls = untyped(client);
   await calls["put"]?.call(client, "k", "v", { timeoutMs: null, signal: null, ifRevision: null });
-  await calls["get"]?.call(client, "k", null);
+  await calls["get"]?.call(client, "k", { ifRevision: undefined });
+  await calls["put"]?.call(client, "k", "v", null);
 
   const reads = nodes.node(0).requests.filter(({ type }) => type === "Get");
   assert.deepEqual(
@@ -307,13 +326,18 @@ for (const timeoutMs of [Infinity, 30 * 24 * 3_600_000]) {
   });
 }
 
-test("a call that deletes, reverts or exposes a range refuses an end without a value", async (t) => {
+test("a call that deletes, reverts or exposes a range refuses an end without a value, and an empty start", async (t) => {
   const { client, nodes } = await setUp(t);
   const unset = [undefined, null].flatMap((none) => [
     { from: "a", to: none },
     { from: none, to: "b" },
   ]) as never[];
-  for (const keys of unset) {
+  const empty = ["", new Uint8Array(0)].flatMap((none) => [
+    { prefix: none },
+    { from: none },
+    { from: none, to: "b" },
+  ]);
+  for (const keys of [...unset, ...empty]) {
     for (const call of [
       () => client.deleteRange(keys),
       () => client.namespace("shop/").deleteRange(keys),
@@ -321,13 +345,13 @@ test("a call that deletes, reverts or exposes a range refuses an end without a v
       () => client.revert(keys, { to: new Date(1) }),
       () => client.auth.change([{ kind: "grantPermission", role: "r", type: "read", keys }]),
     ]) {
-      assert.match((await refusalOf(call)).message, /for an open range, leave out/u);
+      assert.match((await refusalOf(call)).message, /for an open range, leave out|pass ALL_KEYS/u);
     }
     assert.equal(op.list(keys).operation.kind, "range");
   }
   await refusalOf(() => client.deleteRange({ from: "a", before: "b" } as never));
   assert.deepEqual(nodes.node(0).requests, []);
-  for (const keys of [{ from: "a" }, { to: "b" }, { prefix: "a", to: undefined }]) {
+  for (const keys of [ALL_KEYS, { from: "a" }, { to: "b" }, { prefix: "a", to: undefined }]) {
     assert.equal(op.deleteRange(keys).operation.kind, "deleteRange");
   }
 });

@@ -1,4 +1,4 @@
-import type { Keys } from "@quorate/client/lib";
+import { ALL_KEYS, type Keys } from "@quorate/client/lib";
 import type { Command } from "commander";
 
 import { CommandError } from "../shell/errors.ts";
@@ -39,10 +39,19 @@ export function parseKeySelection(
       try: ["quorate get users/ --prefix", "quorate get a m"],
     });
   }
-  // As in etcdctl, an empty key with --prefix or --from-key selects the whole store.
-  if (prefix) return { kind: "range", keys: { prefix: parseKeyOrEmpty(keyText, flags) } };
-  if (fromKey) return { kind: "range", keys: { from: parseKeyOrEmpty(keyText, flags) } };
-  if (endText === undefined) return { kind: "key", keys: parseKey(keyText, flags) };
-  const from = parseKeyOrEmpty(keyText, flags);
-  return { kind: "range", keys: { from, to: parseKey(endText, flags) } };
+  if (given.length === 0) return { kind: "key", keys: parseKey(keyText, flags) };
+  const start = parseKeyOrEmpty(keyText, flags);
+  const end = endText === undefined ? null : parseKey(endText, flags);
+  return { kind: "range", keys: prefix ? keysWithPrefix(start) : keysBetween(start, end) };
+}
+
+/** As in etcdctl, an empty prefix selects the whole store. */
+export function keysWithPrefix(prefix: Uint8Array): Keys {
+  return prefix.length === 0 ? ALL_KEYS : { prefix };
+}
+
+/** An empty `from` is the store's first key, and a null `to` its end. */
+export function keysBetween(from: Uint8Array, to: Uint8Array | null): Keys {
+  if (from.length === 0) return to === null ? ALL_KEYS : { to };
+  return to === null ? { from } : { from, to };
 }

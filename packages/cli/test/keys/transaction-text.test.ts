@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { test } from "node:test";
 
-import { compare, op, type Step } from "@quorate/client/lib";
+import { ALL_KEYS, compare, op, type Step } from "@quorate/client/lib";
 
 import { readTransaction, type ParsedTransaction } from "../../src/keys/transaction-text.ts";
 
@@ -97,6 +97,6 @@ test("a del in a txn needs --range for two operands, and -y for a range from an 
     await assert.rejects(read(`\n${line}`), { code: "usage", message });
   }
   const { success } = await read('\ndel a b --range\ndel "" --prefix -y\ndel a');
-  const selections = [{ from: "a", to: "b" }, { prefix: "" }, "a"];
+  const selections = [{ from: "a", to: "b" }, ALL_KEYS, "a"];
   assert.deepEqual(operations(success), operations(selections.map((keys) => op.deleteRange(keys))));
 });

@@ -16,8 +16,13 @@ export type Keys =
   | { readonly from: ByteSource; readonly to?: ByteSource }
   | { readonly from?: ByteSource; readonly to: ByteSource };
 
-/** Every key of the store. */
-export const ALL_KEYS: { readonly prefix: string } = Object.freeze({ prefix: "" });
+/** A program may load several copies of this module, such as `quorate/client` and `quorate/node`. */
+const ALL_KEYS_MARK = Symbol.for("quorate.allKeys");
+
+/** Every key of the store. A call that deletes, reverts or exposes keys takes no other empty prefix. */
+export const ALL_KEYS: { readonly prefix: string } = Object.freeze(
+  Object.defineProperty({ prefix: "" }, ALL_KEYS_MARK, { value: true }),
+);
 
 /** The smallest possible key. As the end of a range, it means "no upper bound". */
 const FIRST_KEY: Uint8Array = new Uint8Array([0]);
@@ -67,11 +72,20 @@ export function parseKeysArgument(keys: unknown, options?: unknown): KeyRange {
 
 /**
  * Like {@link parseKeysArgument}, for a call that deletes, changes or exposes the keys. An end that
- * is misspelled, or comes from an unset variable, would extend the range to the edge of the store.
+ * is misspelled, or comes from an unset or blank variable, would extend the range to the edge of the store.
  */
 export function parseDefiniteKeysArgument(keys: unknown, options?: unknown): KeyRange {
   const range = parseKeysArgument(keys, options);
-  if (!isSelectionObject(keys) || (keys.prefix ?? null) !== null) return range;
+  if (!isSelectionObject(keys) || ALL_KEYS_MARK in keys) return range;
+  const start = (keys.prefix ?? null) === null ? "from" : "prefix";
+  if ((keys[start] ?? null) !== null && boundArgument(start, keys[start]).byteLength === 0) {
+    const advice =
+      (keys.to ?? null) === null
+        ? "for every key, pass ALL_KEYS"
+        : 'for an open range, leave out "from"';
+    throw invalidArgument(start, keys[start], `at least one byte (${advice})`);
+  }
+  if (start === "prefix") return range;
   const stranger = Object.keys(keys).find((name) => !SELECTION_FIELDS.includes(name));
   if (stranger !== undefined && !("from" in keys && "to" in keys)) {
     throw invalidArgument("keys", keys, `${EXPECTED_KEYS_TEXT} (an open range has no other field)`);

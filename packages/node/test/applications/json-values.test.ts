@@ -139,6 +139,7 @@ test("json: an update or a transaction refuses to parse what it would write back
   const stored = async () => Buffer.from((await space.get("k")).found?.value ?? []);
   const play = async (): Promise<void> => {
     const rounded = ["1234567890123456789", "-9007199254740993", "9007199254740993.0"];
+    rounded.push("123456789012345.678", "-1.000000000000000001e5", "1e-400", "1e400");
     const lossy = rounded.map((id) => Buffer.from(String.raw`{"a\\":[${id}]}`));
     for (const value of [...lossy, Buffer.from('"\u00E9"', "latin1")]) {
       await space.put("k", value);
@@ -152,6 +153,9 @@ test("json: an update or a transaction refuses to parse what it would write back
     await space.put("k", exact);
     for (const rewrite of rewrites) await rewrite();
     assert.equal(String(await stored()), exact);
+    await space.put("k", "[0.10000000000000001, 1.500000000000000000000, 0.0e-400]");
+    for (const rewrite of rewrites) await rewrite();
+    assert.equal(String(await stored()), "[0.1,1.5,0]");
   };
   await scene.until(play());
 });

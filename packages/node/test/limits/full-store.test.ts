@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { op, QuorateClient } from "@quorate/client/lib";
+import { ALL_KEYS, op, QuorateClient } from "@quorate/client/lib";
 import { localConfigs, startOne } from "../server/local-servers.ts";
 import { bytes, RawClient } from "../server/raw-client.ts";
 import { HOUR_MS, TIMEOUT_MS } from "./limits-node.ts";
@@ -35,7 +35,7 @@ test("full store: rejects puts at the quota, still accepts requests that free sp
   });
   await rescuer.revokeLease(lease);
   assert.equal((await rescuer.delete("a")).deleted, true);
-  assert.equal((await rescuer.deleteRange({ prefix: "" })).deleted, 3);
+  assert.equal((await rescuer.deleteRange(ALL_KEYS)).deleted, 3);
 
   await server.stop();
   const restarted = await startOne(t, { ...config, bootstrap: false });

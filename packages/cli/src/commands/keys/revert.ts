@@ -21,6 +21,7 @@ import {
   parseKey,
   formatKeyArguments,
 } from "../../keys/key-argument.ts";
+import { keysWithPrefix } from "../../keys/range-argument.ts";
 import { isUndoRevisionCompacted } from "../../keys/soon-compacted.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
 import { CommandError, withNextStep } from "../../shell/errors.ts";
@@ -120,7 +121,7 @@ class RevertRun {
     try {
       return await sendRequest(this.#context, { isWrite: !dryRun }, (client) =>
         client
-          .revert(prefix ? { prefix: this.#key } : this.#key, {
+          .revert(prefix ? keysWithPrefix(this.#key) : this.#key, {
             ...pointInTime,
             signal: this.#abort.signal,
             confirm: (preview) => this.#showPreviewAndConfirm(preview),

@@ -2,6 +2,7 @@ import { type AccessInfo, BUILT_IN_ROLES, isAccessName, type KeyPermission } fro
 import type { AuthChange, Keys } from "@quorate/client/lib";
 import type * as etcd from "@quorate/wire/etcd";
 
+import { keysBetween } from "../../keys/range-argument.ts";
 import type { EtcdSource } from "./etcd-source.ts";
 
 /** The permission types, indexed by etcd's enum values. */
@@ -55,7 +56,7 @@ function isOpenEnd(rangeEnd: Uint8Array): boolean {
 
 function keysOf({ key, rangeEnd }: KeyPermission): Keys {
   if (rangeEnd.length === 0) return key;
-  return isOpenEnd(rangeEnd) ? { from: key } : { from: key, to: rangeEnd };
+  return keysBetween(key, isOpenEnd(rangeEnd) ? null : rangeEnd);
 }
 
 /** Encodes permissions as a string, so that two lists can be compared regardless of their order. */
