@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { test } from "node:test";
 
-import { op, QuorateClient } from "@quorate/client/lib";
+import { ALL_KEYS, op, QuorateClient } from "@quorate/client/lib";
 import { eventually, until } from "@quorate/testkit/eventually";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 
@@ -217,7 +217,7 @@ test("the history, del and revert commands work against a real node", async (con
     "quorate revert: warns that a revert cannot be undone if the preceding revision has been compacted",
     async () => {
       const isTold = async (): Promise<true | null> => {
-        await client.deleteRange({ prefix: "" });
+        await client.deleteRange(ALL_KEYS);
         const { revision } = await client.put("most", "v".repeat(600_000));
         await client.delete("most");
         const { stderr } = await run("revert", "most", "--to-rev", `${revision}`, "-y");
