@@ -73,7 +73,7 @@ function describeLoss({ from, to }: LinkCut, cutLinks: readonly LinkCut[]): stri
 function messageLabel(message: Message): string {
   switch (message.type) {
     case "PreVoteReply":
-      return message.voteGranted ? "pre-vote" : "no pre-vote";
+      return message.voteGranted ? "would vote" : "would not";
     case "RequestVoteReply":
       return message.voteGranted ? "vote" : "no vote";
     case "AppendEntriesReply":

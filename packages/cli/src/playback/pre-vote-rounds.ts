@@ -6,26 +6,26 @@ import { isTransition } from "./trace-event.ts";
 
 /**
  * One node's pre-vote requests and their replies. Playback explains recorded Raft events to the
- * user step by step, with a sentence for each step. This file merges all the steps of a pre-vote
- * round into one.
+ * user step by step, with a sentence for each step. This file merges the steps of a pre-vote
+ * round into two: its requests, and its replies.
  */
 interface PreVoteRound {
-  /** The sentence that introduces the round. */
-  readonly openingSentence: string;
+  /** The step in which the round begins, with the sentence that introduces it. */
+  readonly opening: EventStep;
   readonly term: number;
   /** How many times the pre-candidate has sent its requests. */
   tries: number;
   /** The latest request to each node. */
   readonly requests: Map<NodeId, EventStep>;
-  /** Each node's reply, worded for the summary, such as "would vote for it". */
-  readonly replies: Map<NodeId, VerbPhrase>;
+  /** Each node's latest reply, and its words in the summary, such as "would vote for it". */
+  readonly replies: Map<NodeId, readonly [EventStep, VerbPhrase]>;
   /** The step that decided the round's outcome. If the round is undecided, its latest step. */
   lastStep: EventStep;
 }
 
 /**
- * Replaces each round of pre-votes, including its retries, with one summary step placed where the
- * round ends. Replies that arrive after that are omitted.
+ * Replaces each round of pre-votes, including its retries, with one step where it begins and one
+ * where it ends. Replies that arrive after that are omitted.
  */
 export function mergePreVoteSteps(
   orderedEvents: readonly OrderedEvent[],
@@ -35,9 +35,9 @@ export function mergePreVoteSteps(
   const rounds: PreVoteRound[] = [];
   const roundByCandidate = new Map<NodeId, PreVoteRound>();
   const roundByEvent = new Map<OrderedEvent | null, PreVoteRound | undefined>();
-  const startRound = (id: NodeId, openingSentence: string, lastStep: EventStep): PreVoteRound => {
+  const startRound = (id: NodeId, sentence: string, lastStep: EventStep): PreVoteRound => {
     const round = {
-      openingSentence,
+      opening: { ...lastStep, step: { ...lastStep.step, sentence } },
       term: lastStep.orderedEvent.event.term,
       tries: 1,
       requests: new Map(),
@@ -56,7 +56,7 @@ export function mergePreVoteSteps(
     if (isTransition(orderedEvent.event, "preVote")) {
       const round = before.role === "preCandidate" ? roundByCandidate.get(nodeId) : undefined;
       if (round === undefined) startRound(nodeId, eventStep.step.sentence, eventStep);
-      else [round.tries, round.lastStep] = [round.tries + 1, eventStep];
+      else round.tries += 1;
     } else if (delivery?.message.type === "PreVote") {
       const { from, to, message } = delivery;
       let round = roundByEvent.get(orderedEvent.matchingEvent) ?? roundByCandidate.get(from);
@@ -69,7 +69,7 @@ export function mergePreVoteSteps(
     } else if (!addToRound(roundByCandidate, eventStep)) continue;
     stepByEvent.delete(orderedEvent);
   }
-  for (const round of rounds) stepByEvent.set(round.lastStep.orderedEvent, summarizeRound(round));
+  for (const step of rounds.flatMap(summarizeRound)) stepByEvent.set(step.orderedEvent, step);
   return orderedEvents.flatMap((orderedEvent) => stepByEvent.get(orderedEvent) ?? []);
 }
 
@@ -94,10 +94,8 @@ function addToRound(
         ? round?.lastStep.step.nodeId !== to
         : before.role === "preCandidate" && message.preVoteTerm === before.term + 1;
     if (round === undefined || !isReplyAwaited) return before.term === after.term;
-    round.replies.set(
-      from,
-      message.voteGranted ? GRANT_PHRASE : describeRefusal(delivery, message, ""),
-    );
+    const phrase = message.voteGranted ? GRANT_PHRASE : describeRefusal(delivery, message, "");
+    round.replies.set(from, [eventStep, phrase]);
   }
   round.lastStep = eventStep;
   return true;
@@ -114,19 +112,29 @@ function endsCampaign({ event: { before, after } }: OrderedEvent): boolean {
 const GRANT_PHRASE: VerbPhrase = ["would vote for it", "would vote for it"];
 
 function summarizeRound({
-  openingSentence,
+  opening,
   tries,
   requests,
   replies,
   lastStep,
-}: PreVoteRound): EventStep {
+}: PreVoteRound): EventStep[] {
   const retriesText = tries === 1 ? "" : ` It asks ${tries} times.`;
-  const repliesText = replies.size === 0 ? "" : ` ${joinByPhrase([...replies])}.`;
-  const campaignEndText = endsCampaign(lastStep.orderedEvent)
-    ? ` ${lastStep.step.nodeId} ends its campaign.`
-    : "";
-  const sentence = openingSentence + retriesText + repliesText + campaignEndText;
-  const messages = [...requests.values()].flatMap(({ step }) => step.message ?? []);
-  const step = { ...lastStep.step, sentence, message: messages[0] ?? null, messages };
-  return { orderedEvent: lastStep.orderedEvent, step };
+  const asking = withMessages(opening, opening.step.sentence + retriesText, [...requests.values()]);
+  if (lastStep.orderedEvent === opening.orderedEvent) return [asking];
+  if (replies.size === 0) return [asking, lastStep];
+  const candidate = [...replies.values()][0]?.[0].step.message?.to;
+  const repliesText = joinByPhrase([...replies].map(([from, [, phrase]]) => [from, phrase]));
+  const endText = endsCampaign(lastStep.orderedEvent) ? ` ${candidate} ends its campaign.` : "";
+  const sentence = `${candidate}'s pre-vote is answered: ${repliesText}.${endText}`;
+  const replySteps = [...replies.values()].map(([step]) => step);
+  return [asking, withMessages(lastStep, sentence, replySteps)];
+}
+
+function withMessages(
+  { orderedEvent, step }: EventStep,
+  sentence: string,
+  merged: readonly EventStep[],
+): EventStep {
+  const messages = merged.flatMap((one) => one.step.message ?? []);
+  return { orderedEvent, step: { ...step, sentence, message: messages[0] ?? null, messages } };
 }

@@ -54,7 +54,7 @@ export const ELECTION: Episode = {
       [
         "n1",
         "n1 refuses, because it has heard from a leader within the last election timeout and still expects it to be alive.",
-        sent("n1", "n4", "no pre-vote", "refused"),
+        sent("n1", "n4", "would not", "refused"),
       ],
       [
         "n4",

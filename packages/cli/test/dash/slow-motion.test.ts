@@ -97,7 +97,7 @@ test("the sequence diagram distinguishes requests, refusals and losses, and scro
   const text = at(80, 24, true).join("\n");
   assert.match(text, /<-+ PreVote T8 -+\+/u);
   assert.match(text, /> +3 .* :x-* PreVote T8 \(lost\) /u);
-  assert.match(text, /\+-+ no pre-vote -+>/u);
+  assert.match(text, /\+-+ would not -+>/u);
   assert.match(text, /no trace[^]*\[pre-candidate T7\]/u);
   assert.doesNotMatch(text, /\?(?! help)/u);
   await after("pagedown");
@@ -136,7 +136,7 @@ test("the demo load is refused on a cluster that was not started on this machine
 test("the HTML report draws at most eight elections and one write, with all text escaped", () => {
   const html = sequenceSection([...Array.from({ length: 30 }, () => ELECTION), WRITE, WRITE], NOON);
   assert.equal(html.match(/<svg/gu)?.length, 9);
-  assert.match(html, /Only the last 8 elections[^]*trace is missing[^]*no pre-vote[^]*>client</u);
+  assert.match(html, /Only the last 8 elections[^]*trace is missing[^]*would not[^]*>client</u);
   assert.doesNotMatch(sequenceSection([withHostileText(ELECTION)], NOON), /<script/u);
   assert.match(sequenceSection([], NOON), /no election.*no write/u);
 });

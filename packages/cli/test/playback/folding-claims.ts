@@ -17,10 +17,11 @@ export function auditFolding(episode: Episode): void {
       real.splice(0, at);
     }
   }
+  auditCauses(episode, text);
   const [all, shown] = [episode.steps.flatMap(messagesOf), steps.flatMap(messagesOf)];
   assert.equal(new Set(shown).size, shown.length, text);
   for (const { message, nodeId } of episode.steps) {
-    if (message?.to !== nodeId || /pre-?vote/iu.test(message.label)) continue;
+    if (message?.to !== nodeId || /^(?:PreVote|would)/u.test(message.label)) continue;
     assert.ok(shown.includes(message), `a message that arrived is left out\n${text}`);
     if (message.verdict === "request") continue;
     const request = message.label.endsWith("vote") ? "RequestVote" : "AppendEntries";
@@ -29,5 +30,29 @@ export function auditFolding(episode: Episode): void {
         .slice(0, messages.indexOf(message))
         .some(({ from, to, label }) => from === nodeId && to === message.from && label === request);
     assert.ok(isAsked(shown) || !isAsked(all), `a reply precedes its request\n${text}`);
+  }
+}
+
+/** A node enters a term only by a message that is drawn, or as a candidate whose grants are. */
+function auditCauses(episode: Episode, text: string): void {
+  const { steps } = foldEpisode(episode);
+  for (const [at, step] of steps.entries()) {
+    const before = steps[at - 1]?.states ?? step.statesBefore;
+    for (const [id, { role, term }] of step.states) {
+      if (term <= (before?.get(id)?.term ?? term)) continue;
+      const real = episode.steps.find(({ states }) => states.get(id)?.term === term);
+      if (real?.message?.to === id) {
+        const isDrawn = messagesOf(step).includes(real.message);
+        assert.ok(isDrawn, `${id} enters term ${term} without a message\n${text}`);
+      }
+      if (role !== "candidate" || !step.sentence.includes("a majority of pre-votes")) continue;
+      const lastGrant = episode.steps
+        .slice(0, episode.steps.indexOf(real ?? step))
+        .findLast(
+          ({ message, nodeId }) => nodeId === id && message?.label === "would vote",
+        )?.message;
+      const drawn = steps.slice(0, at).flatMap(messagesOf);
+      assert.ok(!lastGrant || drawn.includes(lastGrant), `${id} has no answer\n${text}`);
+    }
   }
 }

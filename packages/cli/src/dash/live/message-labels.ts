@@ -31,7 +31,7 @@ export function messageLabels(event: TraceEvent<MessageFact>, context: LiveConte
         : prominentLabels("vote refused", "no vote");
     case "PreVoteReply":
       return message.voteGranted
-        ? prominentLabels("pre-vote granted", "pre-vote")
+        ? prominentLabels("pre-vote granted", "granted")
         : prominentLabels("pre-vote refused", "refused");
     case "InstallSnapshot":
       return snapshotChunkLabels(message);
