@@ -70,9 +70,10 @@ test("dashboard: the first page folds bookkeeping, and keeps the latest write an
   const failover = " noop beginEpoch maintain";
   const readme = `noop members upgrade openSession put closeSession${failover}`;
   assert.equal(boxesOf(readme, large)[0], "│1 no-op│…│1 hello=world│…│2 no-op│…┃");
-  assert.equal(boxesOf(readme, small)[0], "│…│1 hello=wor…│…│2│…┃");
+  assert.equal(boxesOf(readme, small)[0], "│…│1 hello=world│…│2│…┃");
   const later = readme + failover.repeat(3) + " maintain".repeat(150);
-  assert.equal(boxesOf(later, small)[0], "│…│1 hello=wo…│…│5 │…┃");
+  assert.equal(boxesOf(later, small)[0], "│…│1 hello=world│…│5 │…┃");
+  assert.equal(boxesOf(later, small, 1)[0], "│…│1 hello=world│…│…┃");
   // A fold does not hide that a log is shorter.
   assert.deepEqual(boxesOf(readme, large, 1).slice(1), [
     "│1 no-op│…│1 hello=world│…│2 no-op│…│…┃",

@@ -37,7 +37,7 @@ test("dashboard: describes what a command will do, and runs the command only aft
   const { press, commands, screen, dashboard } = driven();
   const steps = [
     [["t"], /make n1 the leader\? its log is up to date/u, "y", "move-leader -- n1"],
-    [["d"], /remove n1 permanently\? then 4\/4 up, 1 may fail/u, "y", "member remove -- n1"],
+    [["d"], /remove n1 permanently\? then 4\/4 up, tolerates 1/u, "y", "member remove -- n1"],
     [["H"], /heal\? clears all/u, "y", "heal"],
     [
       ["P", "down", "right"],

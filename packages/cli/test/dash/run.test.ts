@@ -279,7 +279,7 @@ describe("dash: on a terminal", () => {
     terminal.resize(120, 40);
     await terminal.shows(/Replicated log/u);
     terminal.resize(60, 16);
-    await terminal.shows(/^ HEALTHY {2}3\/3 up {2}1 may fail {2}leader n2/u);
+    await terminal.shows(/^ HEALTHY {2}3\/3 up {2}tolerates 1 {2}leader n2/u);
     assert.equal(terminal.lines().length, 16);
   });
 });

@@ -17,7 +17,7 @@ async function startDash(context: TestContext, quorate: LocalQuorate): Promise<T
     rows,
     environment: { XDG_STATE_HOME: quorate.stateHome },
   });
-  await terminal.shows(/HEALTHY {2}3\/3 up {2}1 may fail/u);
+  await terminal.shows(/HEALTHY {2}3\/3 up {2}tolerates 1/u);
   return terminal;
 }
 
@@ -49,7 +49,7 @@ test("dash: end-to-end tests against a real three-node cluster", async (context)
       const frame = await quorate.succeed("dash", "--once");
       assert.match(
         frame,
-        /^ demo {2}△ DEGRADED {2}2\/3 up {2}none may fail {2}leader n[12] {2}term \d+/u,
+        /^ demo {2}△ DEGRADED {2}2\/3 up {2}tolerates none {2}leader n[12] {2}term \d+/u,
       );
       assert.match(frame, /^ n3 is down \(connection refused\)$/mu);
       assert.match(frame, /n3 +✗ down/u);
@@ -188,7 +188,7 @@ test("dash: end-to-end tests against a real three-node cluster", async (context)
       inner.diagnostic(
         `down after ${Math.round(downMs)} ms, leader ${Math.round(leaderMs)} ms later`,
       );
-      await terminal.shows(/△ DEGRADED {2}2\/3 up {2}none may fail/u);
+      await terminal.shows(/△ DEGRADED {2}2\/3 up {2}tolerates none/u);
       await terminal.shows(
         new RegExp(`${killed} {2}crashed; n\\d leads term \\d+ after [\\d.]+ m?s`, "u"),
       );

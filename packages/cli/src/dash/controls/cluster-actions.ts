@@ -105,7 +105,7 @@ function planMembershipChange(
   const describeEffect = (newVoters: readonly NodeId[], available: readonly NodeId[]): string => {
     const toleratedFailures = tolerableFailures([newVoters], available, report.cuts);
     const availableVoterCount = newVoters.filter((voterId) => available.includes(voterId)).length;
-    return `then ${availableVoterCount}/${newVoters.length} up, ${toleratedFailures < 0 ? "no quorum" : `${toleratedFailures} may fail`}`;
+    return `then ${availableVoterCount}/${newVoters.length} up, ${toleratedFailures < 0 ? "no quorum" : `tolerates ${toleratedFailures}`}`;
   };
   if (action === "removeNode") {
     const remainingVoters = voters.filter((voterId) => voterId !== id);

@@ -28,7 +28,7 @@ const SHORTENED_COMMAND_WIDTHS = [12, 11, 10, 9, 8, 7, 6, 5, 4];
 /**
  * Columns for the newest entries, with each run of bookkeeping folded into "…". A leader's no-op
  * keeps its box. To keep the latest command in sight, it gives up the older no-ops, then the
- * no-op's label, and then the end of the command's text.
+ * no-op's label, then its box if that keeps the command whole, and otherwise the command's end.
  */
 export function foldedColumns(
   logs: readonly GridLog[],
@@ -45,9 +45,10 @@ export function foldedColumns(
   const commandIndex = latest(isCommandOrMemberChange);
   const firstNoopIndex = latest(({ kind }) => kind === "noop");
   const terse: Style = { ...whole, firstNoopIndex, labelsNoops: false };
+  const bare: Style = { ...terse, firstNoopIndex: commandIndex > 0 ? Infinity : firstNoopIndex };
   const shortened = SHORTENED_COMMAND_WIDTHS.map((commandWidth) => ({ ...terse, commandWidth }));
   const wantedIndex = commandIndex > 0 ? commandIndex : firstNoopIndex;
-  for (const style of [whole, { ...whole, firstNoopIndex }, terse, ...shortened]) {
+  for (const style of [whole, { ...whole, firstNoopIndex }, terse, bare, ...shortened]) {
     const columns = newestThatFit(logs, lastIndex, width, style);
     if ((columns[0]?.from ?? Infinity) <= (wantedIndex > 0 ? wantedIndex : lastIndex)) {
       return withEllipsisColumns(logs, columns);

@@ -165,9 +165,7 @@ function leaderLabels(view: ClusterView): readonly string[] {
 
 /** How many more nodes may fail, which is the first thing an operator wants to know. */
 function formatFaultTolerance(tolerableFailures: number, isLongForm: boolean): string {
-  if (!isLongForm) {
-    return tolerableFailures === 0 ? "none may fail" : `${tolerableFailures} may fail`;
-  }
+  if (!isLongForm) return `tolerates ${tolerableFailures === 0 ? "none" : tolerableFailures}`;
   if (tolerableFailures === 0) return "tolerates no failure";
   return tolerableFailures === 1
     ? "one more loss is safe"

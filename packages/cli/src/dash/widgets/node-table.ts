@@ -118,7 +118,7 @@ function tableColumns(rows: readonly NodeRow[], isTight: boolean): readonly Colu
   const autoWidthColumn = (title: string, min: number, max: number, text: Column["text"]): Column =>
     column(title, clampedWidth(rows.map(text), min, max), text);
   return [
-    autoWidthColumn("NODE", 4, 12, (row) => row.id),
+    autoWidthColumn(isTight ? "ID" : "NODE", isTight ? 2 : 4, 12, (row) => row.id),
     autoWidthColumn("ADDRESS", 14, 21, (row) => printable(row.address)),
     {
       ...autoWidthColumn("ROLE", isTight ? 10 : 12, 19, (row) => formatNodeCondition(row, false)),
