@@ -3,6 +3,7 @@ import { decodeConfiguration, describeTypedCall } from "@quorate/wire";
 import { startOfText, visibleStart } from "@quorate/wire/text";
 import { decodeCommand } from "../kv/commands/command-codec.ts";
 import type { DecodedCommand, BatchableChange } from "../kv/commands/kv-command.ts";
+import { formatNumberOfLevel } from "../kv/primitives/features.ts";
 import { formatMembers } from "./member-events.ts";
 
 const PREVIEW_MAX_BYTES = 40;
@@ -60,7 +61,7 @@ function commandText(command: DecodedCommand): string {
     case "maintain":
       return "maintenance: expire leases, compact, compare state hashes";
     case "upgrade":
-      return `upgrade the store to feature level ${command.level}`;
+      return `upgrade the store to data format ${formatNumberOfLevel(command.level)}`;
     case "markEtcdApi":
       return `record that ${command.isServed ? "a" : "no"} member serves etcd's API`;
     case "beginEpoch":
