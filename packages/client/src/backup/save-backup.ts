@@ -407,7 +407,7 @@ class BackupTransfer {
     const idleTimeout = deferred<never>();
     const check = (): void => {
       const leftMs = timeoutMs - nodes.link(this.endpoint).idleMs("ReadBackup");
-      const message = `${this.endpoint} has sent no part of the backup for ${timeoutMs} ms`;
+      const message = `${this.endpoint} has sent no part of the backup for ${Math.round(timeoutMs)} ms`;
       if (leftMs > 0) timer = atDeadline(platform.stack, Math.ceil(leftMs), check);
       else idleTimeout.reject(new RequestError("timeout", "notApplied", { message }));
     };

@@ -173,7 +173,10 @@ export class Sessions {
       if (this.#waiters.delete(waiter)) reject(notSentError(code, message));
     };
     const timer = atDeadline(this.#options.stack, timeoutMs, () =>
-      fail("timeout", `the write was not sent: it waited ${timeoutMs} ms behind earlier writes`),
+      fail(
+        "timeout",
+        `the write was not sent: it waited ${Math.round(timeoutMs)} ms behind earlier writes`,
+      ),
     );
     const onAbort = (): void => fail("canceled", "the request was canceled by its abort signal");
     addAbortListener(signal, onAbort);

@@ -297,7 +297,7 @@ export class LiveMirror<Value> implements Mirror<Value> {
     });
     const openTimeoutMs = calls.context.nodes.paced(WATCH_OPEN_TIMEOUT_MS);
     const openTimer = calls.context.platform.stack.after(openTimeoutMs, () => {
-      const message = `no node has opened the mirror's watch within ${openTimeoutMs} ms`;
+      const message = `no node has opened the mirror's watch within ${Math.round(openTimeoutMs)} ms`;
       onDisconnect(new RequestError("unreachable", "notApplied", { message }));
     });
     try {
@@ -333,7 +333,7 @@ export class LiveMirror<Value> implements Mirror<Value> {
       const message =
         this.#age.ms === Infinity
           ? "the mirror has one member's copy of the keys, which no quorum has confirmed yet"
-          : `the mirror was last known to be up to date more than ${this.#age.limitMs} ms ago: its node, the cluster or this program is slow`;
+          : `the mirror was last known to be up to date more than ${Math.round(this.#age.limitMs)} ms ago: its node, the cluster or this program is slow`;
       task.reportFailure(new RequestError("tooStale", "notApplied", { message }));
     }
   }

@@ -316,7 +316,7 @@ export class RetriedCall {
       isWaitingForTurn && this.#position !== null
         ? `, because it waited behind this client's other writes of ${quotedKey(this.#position.key)}${advice}`
         : "";
-    const message = `the transaction did not finish within ${effectiveTimeoutMs(this.#limits)} ms${queueReason}`;
+    const message = `the transaction did not finish within ${Math.round(effectiveTimeoutMs(this.#limits))} ms${queueReason}`;
     return new RequestError("timeout", "notApplied", { message });
   }
 

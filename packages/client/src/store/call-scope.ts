@@ -47,7 +47,7 @@ export class CallScope implements ClientResource {
     this.#calls = calls;
     const timeoutMs = (): number => effectiveTimeoutMs(limits);
     this.#timer = atExtendableDeadline(stack, timeoutMs, () =>
-      fail("timeout", `did not finish within ${timeoutMs()} ms`),
+      fail("timeout", `did not finish within ${Math.round(timeoutMs())} ms`),
     );
     this.#callerSignal = limits.signal;
     this.#endAsCanceled = () => fail("canceled", "was canceled by its abort signal");

@@ -200,7 +200,7 @@ export class WatchedNodes {
         hasLeader &&
         this.#context.nodes.isConnectedToOtherNode(endpoint);
       if (!isWholeClusterSlow) {
-        const message = `it has not caught up with the cluster for ${SILENT_INTERVALS_MAX * this.#intervalMs} ms`;
+        const message = `it has not caught up with the cluster for ${Math.round(SILENT_INTERVALS_MAX * this.#intervalMs)} ms`;
         this.#moveWatches(endpoint, node, message, betterEndpoint);
         return;
       }
@@ -237,7 +237,7 @@ export class WatchedNodes {
         const isPrompt = platform.stack.nowMs() - sentMs < lagMinMs;
         if (isPrompt && node.unprovenIntervals >= SILENT_INTERVALS_MAX) this.#noteFailure(endpoint);
         if (other === null || revision >= other.revision) return;
-        const message = `it lags at revision ${revision}, and ${other.endpoint} had reached ${other.revision} more than ${lagMinMs} ms ago`;
+        const message = `it lags at revision ${revision}, and ${other.endpoint} had reached ${other.revision} more than ${Math.round(lagMinMs)} ms ago`;
         this.#moveWatches(endpoint, node, message, other.endpoint);
       },
       onFailure: () => {

@@ -88,7 +88,8 @@ function assessVoters(
 
 function describeTolerance(tolerance: number): string {
   if (tolerance < 0) return `${-tolerance} too few: nothing can be committed`;
-  return tolerance === 0 ? "no further failure is tolerated" : `${tolerance} more may fail`;
+  if (tolerance > 1) return `${tolerance} further failures are tolerated`;
+  return `${tolerance === 0 ? "no" : 1} further failure is tolerated`;
 }
 
 function sameVoters(a: readonly NodeId[], b: readonly NodeId[]): boolean {

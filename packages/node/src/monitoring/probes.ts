@@ -92,7 +92,7 @@ export class Probes {
         this.#waitingProbes.delete(finish);
         resolve(failure);
       };
-      const timeoutMessage = `the node has not caught up with a leader in ${waitMs} ms`;
+      const timeoutMessage = `the node has not caught up with a leader in ${Math.round(waitMs)} ms`;
       const deadline = this.#clock.after(waitMs, () => finish(timeoutMessage));
       this.#waitingProbes.add(finish);
       if (this.#isReading) return;

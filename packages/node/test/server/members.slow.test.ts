@@ -150,7 +150,7 @@ test("members: a dry run lists the steps and the quorum before and after, and ch
     [reply.steps[0], reply.steps[1], reply.steps.at(-1)],
     [
       `remove ${id} permanently, by joint consensus`,
-      "votes before: 3 of 3 voters respond, the quorum is 2; 1 more may fail",
+      "votes before: 3 of 3 voters respond, the quorum is 2; 1 further failure is tolerated",
       "votes after: 2 of 2 voters respond, the quorum is 2; no further failure is tolerated",
     ],
   );

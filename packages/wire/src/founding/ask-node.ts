@@ -86,7 +86,7 @@ export async function askNode<Q extends NodeRequest>(
   if (connection instanceof ConnectionError) return connection;
   const hello = connection.remoteHello;
   const timer = stack.after(timeoutMs, () =>
-    outcome.resolve(connectionError("timeout", `no reply within ${timeoutMs} ms`)),
+    outcome.resolve(connectionError("timeout", `no reply within ${Math.round(timeoutMs)} ms`)),
   );
   connection.send(request);
   connection.flush();

@@ -182,7 +182,7 @@ function handshake(
   const timer = afterTurns(stack, connectTimeoutMs, () => {
     const accepted = !socket.connecting;
     const problem = accepted ? "connected, but no handshake" : "no connection";
-    const message = `${problem} within ${connectTimeoutMs} ms`;
+    const message = `${problem} within ${Math.round(connectTimeoutMs)} ms`;
     framed.destroy(new ConnectionError("timeout", address, { message, accepted }));
   });
   const framed = new FramedSocket(socket, {

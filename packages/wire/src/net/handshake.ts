@@ -117,7 +117,7 @@ export class Handshake {
   }
 
   #onTimeout(): void {
-    const message = `connected, but no handshake within ${this.#options.helloTimeoutMs} ms`;
+    const message = `connected, but no handshake within ${Math.round(this.#options.helloTimeoutMs)} ms`;
     this.#socket.destroy(new ConnectionError("timeout", this.#socket.address, { message }));
   }
 
