@@ -13,7 +13,7 @@ export interface ProofRun {
   readonly command: readonly string[];
   /** Precedes each line of its output. Without one, it has the terminal to itself. */
   readonly label?: string;
-  /** Whether it gets only the CPU time that others leave. */
+  /** Whether it has a lower CPU priority. */
   readonly yieldsCpu?: boolean;
   /** Aborted when its time is up. */
   readonly timeUp?: AbortSignal | undefined;
@@ -29,7 +29,7 @@ export async function runProof({ command, label, yieldsCpu, timeUp }: ProofRun):
   const stdio = label === undefined ? "inherit" : "pipe";
   const child =
     yieldsCpu === true
-      ? spawn("nice", ["-n", "10", process.execPath, ...node], { stdio })
+      ? spawn("nice", ["-n", "5", process.execPath, ...node], { stdio })
       : spawn(process.execPath, node, { stdio });
   const print = (line: string): void => void process.stdout.write(`${label}: ${line}\n`);
   const silence = label === undefined ? null : setInterval(print, SILENCE_MS, "still running");

@@ -11,7 +11,7 @@ const PERMITS = "packages/node/test/applications/permits.test.ts";
 const WATCHES = "packages/node/test/applications/watches.test.ts";
 
 /**
- * `npm run simulate -- --applications` must catch these within the 30 seeds that CI runs: see
+ * `npm run simulate -- --applications` must catch these within 30 seeds: see
  * scripts/simulate/proof.
  */
 export const OUTAGE_MUTANTS: readonly Mutant[] = [

@@ -18,6 +18,8 @@ type Kind =
   | "lastingFaults";
 
 interface Search {
+  /** What the invariant's name must match. */
+  readonly expected: RegExp;
   /** The bug must be found within this many runs. */
   readonly runsMax?: number;
   /** What the violation's message must match. */
@@ -25,17 +27,21 @@ interface Search {
 }
 
 /**
- * Plants `mutant` in runs of one kind, and reports the first seed that breaks an invariant whose name
- * matches `expected`, or fails the test. A bug may break other invariants too, and which one a seed
+ * Plants `mutant` in runs of one kind, and reports the first seed that breaks the invariant that is
+ * `sought`, or fails the test. A bug may break other invariants too, and which one a seed
  * meets first changes with the timing of messages, so the search continues past those.
  */
 export async function firstBrokenSeed(
   t: TestContext,
   mutant: Mutant,
   kind: Kind,
-  expected: RegExp,
-  { runsMax = 200, says = /^/u }: Search = {},
+  sought: RegExp | Search,
 ): Promise<void> {
+  const {
+    expected,
+    runsMax = 200,
+    says = /^/u,
+  }: Search = sought instanceof RegExp ? { expected: sought } : sought;
   const environment = await MutantEnvironment.open(mutant);
   t.after(() => environment.close());
   const program = join(import.meta.dirname, "first-broken-seed.ts");
