@@ -39,10 +39,10 @@ const THIRD_PARTY_NAMES = {
   esbuild: ["--banner", "--bundle", "--external", "--outfile", "--platform"],
   etcdctl: ["--cacert", "--cert", "--cluster", "--dial-timeout", "--key", "--peer-urls"],
   deployment: ["--build", "--format", "--from-file", "--now", "--pull", "--rm"],
-  grep: ["--exclude-dir"],
-  // The upgrade guide names it.
+  // The changelog names it.
   previousRelease: ["lease-reads"],
   compose: ["--force-recreate", "--no-deps"],
+  aws: ["AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "AWS_SHARED_CREDENTIALS_FILE"],
   kubectl: [
     "--cascade",
     "--delete-emptydir-data",
