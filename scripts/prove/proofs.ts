@@ -111,7 +111,7 @@ export const PROOFS: readonly Proof[] = [
       "the parsers of external input survive mutated bytes, at a cost proportional to their size",
     whole: { minutes: 5, command: ["fuzz.ts", "--minutes", "5"] },
     part: {
-      minutes: 0.4,
+      minutes: 0.5,
       endsInTime: true,
       command: (seed) => ["fuzz.ts", "--minutes", "0.3", "--seed", seed],
     },
@@ -163,7 +163,7 @@ export const PROOFS: readonly Proof[] = [
     description:
       "the tests that have a long form: power cuts, large states, the course's labs, the stories",
     whole: { minutes: 25, command: ["test.ts", "--long", ...LONG_TESTS] },
-    part: { minutes: 0.6, command: (seed) => ["test.ts", "--long", pick(LONG_TESTS, seed)] },
+    part: { minutes: 0.5, command: (seed) => ["test.ts", "--long", pick(LONG_TESTS, seed)] },
   },
   {
     name: "manual",
