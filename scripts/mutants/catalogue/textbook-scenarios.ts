@@ -165,7 +165,7 @@ const EXTRA_EDITS: readonly SourceEdit[] = [
   {
     name: "every-read-is-stale",
     file: "packages/node/src/service/reads/read-requests.ts",
-    find: 'request.consistency === "stale"',
+    find: "!this.#node.readFreshness.needsReadIndex(request)",
     replace: "true",
   },
 ];

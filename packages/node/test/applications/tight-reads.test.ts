@@ -7,9 +7,12 @@ import { type Scene, test } from "./scene.ts";
 
 type Read = (client: QuorateClient) => Promise<unknown>;
 
-/** Reads that no member can serve, 100 ms away from the client. */
+/** The election timeout. Only a leader's state is this fresh, and a lower limit is linearizable. */
+const LEAST_AGE_MS = 300;
+
+/** Reads that no follower can serve, 100 ms away from the client. */
 const TIGHT_READS: Record<string, Read> = {
-  "limit of age": (client) => client.get("key", { consistency: "stale", maxStalenessMs: 1 }),
+  "limit of age": (client) => client.get("key", { maxStalenessMs: LEAST_AGE_MS }),
   timeout: (client) => client.get("key", { timeoutMs: 50 }),
 };
 
@@ -71,7 +74,7 @@ test("tight reads: they do not cut off a large reply on a thin link", async (sce
   const first = getLarge();
   await scene.runFor(200);
   // The refusal arrives between the two large replies.
-  const tight = { consistency: "stale", maxStalenessMs: 1, timeoutMs: 6000 } as const;
+  const tight = { consistency: "stale", maxStalenessMs: LEAST_AGE_MS, timeoutMs: 6000 } as const;
   const refused = resultOrError(program.client.get("key", tight));
   await scene.runFor(200);
   const [, , second] = await scene.until(Promise.all([first, refused, getLarge()]), 30_000);
@@ -79,8 +82,12 @@ test("tight reads: they do not cut off a large reply on a thin link", async (sce
   assert.equal(balancer.connections, 1);
 });
 
-for (const hasWatch of [false, true]) {
-  test(`tight reads: a client ${hasWatch ? "with" : "without"} a watch still leaves a member that is cut off`, async (scene) => {
+for (const [hasWatch, maxStalenessMs] of [
+  [false, 500],
+  [true, 500],
+  [true, 1],
+] as const) {
+  test(`tight reads: a client ${hasWatch ? "with" : "without"} a watch and a limit of ${maxStalenessMs} ms still leaves a member that is cut off`, async (scene) => {
     const { cluster, follower, program, repeat } = await behindBalancer(scene);
     program.run(async () => {
       if (hasWatch) for await (const _ of program.client.watch("key"));
@@ -89,7 +96,7 @@ for (const hasWatch of [false, true]) {
     scene.partition(follower.host, cluster.hosts);
     await scene.runFor(600);
     assert.ok(
-      await repeat((client) => client.get("key", { consistency: "stale", maxStalenessMs: 500 })),
+      await repeat((client) => client.get("key", { consistency: "stale", maxStalenessMs })),
     );
   });
 }

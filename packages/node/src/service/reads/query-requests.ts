@@ -26,6 +26,7 @@ type ReplyCallback = Parameters<ReadRequests["whenUpToDate"]>[0];
 
 interface PendingQuery {
   readonly request: QueryRequest;
+  readonly isStale: boolean;
   readonly context: RequestContext;
   /** The context's caller at the time the request arrived. */
   readonly caller: Caller;
@@ -74,9 +75,10 @@ export class QueryRequests {
       return done({ code: "invalid", message: "the cluster has no custom state machine to query" });
     }
     const deadlineMs = clock.nowMs() + Math.min(request.waitMs, WAIT_MAX_MS);
-    const query = { request, context, caller: context.caller, deadlineMs, done };
+    const isStale = !this.#node.readFreshness.needsReadIndex(request);
+    const query = { request, isStale, context, caller: context.caller, deadlineMs, done };
     const serve = (): void => this.#serve(query);
-    if (request.consistency === "stale") this.#whenApplied(request.minIndex, done, serve);
+    if (isStale) this.#whenApplied(request.minIndex, done, serve);
     else this.#reads.whenUpToDate(done, serve);
   }
 
@@ -129,7 +131,7 @@ export class QueryRequests {
   #serveInThread(query: PendingQuery): void {
     const { access, clock, store, telemetry } = this.#node;
     const { request, context, caller, deadlineMs, done } = query;
-    const refusal = access.policy.authorize(request, caller) ?? this.#checkStaleness(request);
+    const refusal = access.policy.authorize(request, caller) ?? this.#checkStaleness(query);
     if (refusal !== null) return done(refusal);
     this.#threadQueries.add({
       owner: context,
@@ -165,11 +167,12 @@ export class QueryRequests {
     context.onCancel?.(request.requestId, cancelWait);
   }
 
-  #evaluate({ request, caller }: PendingQuery): QueryReply | Refusal {
+  #evaluate(query: PendingQuery): QueryReply | Refusal {
+    const { request, caller } = query;
     const { store, driver, access } = this.#node;
     const result =
       access.policy.authorize(request, caller) ??
-      this.#checkStaleness(request) ??
+      this.#checkStaleness(query) ??
       store.queryable?.query(request.query) ??
       nodeBehindRefusal("it is loading a snapshot");
     if ("code" in result) return result;
@@ -182,8 +185,8 @@ export class QueryRequests {
     };
   }
 
-  #checkStaleness({ consistency, maxStalenessMs }: QueryRequest): Refusal | null {
-    if (consistency !== "stale") return null;
+  #checkStaleness({ isStale, request: { maxStalenessMs } }: PendingQuery): Refusal | null {
+    if (!isStale) return null;
     const { readFreshness, driver } = this.#node;
     const ageMs = readFreshness.ageMs(driver.live, driver.lastApplied);
     if (maxStalenessMs !== null && ageMs > maxStalenessMs) {

@@ -1,5 +1,6 @@
 import type { LogEntry, Transaction } from "@quorate/wire";
 import type { RaftDriver } from "../../driver/raft-driver.ts";
+import { writesKeys } from "../../handlers/outcome.ts";
 import { decodeCommand } from "../../kv/commands/command-codec.ts";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
 
@@ -40,6 +41,8 @@ function mayWrite(entry: LogEntry, isMissing: KeyTest): boolean {
   const command = decodeCommand(entry.data);
   if (command.kind === "invalid") return true;
   if (command.kind === "changeAccess") return false;
+  // A state machine's outcome may span several entries. The first says whether it writes any key.
+  if (command.kind === "machine") return command.offset === 0 && writesKeys(command.body);
   const changes = "changes" in command ? command.changes : [command];
   return changes.some((change) =>
     change.kind === "txn"
