@@ -24,12 +24,13 @@ export function connect({
   isInteractive = false,
   ...options
 }: QuorateClientOptions & Pick<ClientPlatform, "isInteractive">): QuorateClient {
-  const settings = options.credentials === undefined ? connectionSettings() : {};
+  const settings = options.credentials === undefined ? connectionSettings() : null;
   const platform = {
     ...systemPlatform,
     warn: warnOfMixedClusters,
     onSlow: markClusterSlow,
     isInteractive,
+    sendsClusterId: settings?.clusterId !== undefined,
   };
   const limit =
     onlyEndpoints() === null

@@ -11,7 +11,7 @@ import type { ExitReason } from "../shell/exit-codes.ts";
 import { explainDenial } from "../connection/denial.ts";
 import { observeCluster } from "../cluster/observation/observe.ts";
 import type { Target } from "../cluster/target.ts";
-import { newUserSuggestions, otherNodesError } from "./unreachable.ts";
+import { describeRefusals, newUserSuggestions, otherNodesError } from "./unreachable.ts";
 
 interface FailedRequest {
   readonly error: RequestError;
@@ -232,7 +232,9 @@ export async function explainFailure(failedRequest: FailedRequest): Promise<Comm
     // `missingNodesLine` and `attemptLines` would describe the same nodes, so only one of them is
     // shown.
     ...(missingNodesLine === null || attemptLines.length > 0 ? [] : [missingNodesLine]),
-    ...attemptLines,
+    ...(isUnreachable && attemptLines.length === 0
+      ? describeRefusals(target, report)
+      : attemptLines),
     ...(isUnreachable ? [`endpoints: ${target.endpointsSource}`] : []),
     ...(reason === "outcomeUnknown"
       ? ["the write may still be applied: read the current state before you retry"]

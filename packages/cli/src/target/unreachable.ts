@@ -50,6 +50,13 @@ export function otherNodesError(target: Target, report: ClusterReport): CommandE
   );
 }
 
+/** Why the given endpoints are of no use, such as that they belong to another cluster. */
+export function describeRefusals({ cluster }: Target, { nodes }: ClusterReport): string[] {
+  return nodes.flatMap(({ address, answer }) =>
+    cluster === null && answer.kind === "unreachable" ? `${address}: ${answer.detail}` : [],
+  );
+}
+
 /** Builds the error to report when a command needed a reply from at least one member, and got none. */
 export function noReplyError(target: Target, report: ClusterReport): CommandError {
   const { nodes } = report;
@@ -63,7 +70,7 @@ export function noReplyError(target: Target, report: ClusterReport): CommandErro
   const isLocal = target.cluster !== null || target.endpointsSource === DEFAULT_ENDPOINT_SOURCE;
   const check = isLocal ? "quorate ps -a" : "check the addresses, and that the nodes are running";
   return new CommandError("unreachable", "no node answers", {
-    why: [`endpoints: ${target.endpointsSource}`],
+    why: [...describeRefusals(target, report), `endpoints: ${target.endpointsSource}`],
     try: [...repairCommands(nodes), ...newUserSuggestions(target), check],
   });
 }

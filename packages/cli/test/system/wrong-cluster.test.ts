@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 
@@ -25,15 +26,17 @@ test("commands for local processes act only on the cluster that was meant", asyn
   });
 
   await context.test(
-    "they accept one of its own addresses, and --name over a variable",
+    "they accept one of its own addresses, and a variable stops neither --name, ps nor logs",
     async () => {
       await quorate.succeed("ps", "--endpoints", `${other},localhost:${quorate.basePort}`);
       const exitCodeOf = async (line: string): Promise<unknown> => {
         const child = quorate.spawn(line.split(" "), { QUORATE_ENDPOINTS: other });
         return (await once(child, "exit"))[0];
       };
-      assert.equal(await exitCodeOf("ps"), 2);
-      for (const line of ["ps --name demo", "ps -a", "up"]) assert.equal(await exitCodeOf(line), 0);
+      assert.equal(await exitCodeOf("kill n1"), 2);
+      for (const line of ["ps", "logs", "resume --name demo all", "ps -a", "up"]) {
+        assert.equal(await exitCodeOf(line), 0, line);
+      }
     },
   );
 
@@ -53,4 +56,37 @@ test("commands for local processes act only on the cluster that was meant", asyn
     assert.equal(quorate.livingProcesses().length, 1);
     await quorate.succeed("down", "--name", "work", "--purge", "-y");
   });
+});
+
+test("a command with --config acts on that cluster, or on none", async (context) => {
+  const quorate = await LocalQuorate.prepare(context);
+  await quorate.up("-n", "1");
+  await quorate.succeed("put", "thesis", "draft");
+  const { clusterId } = JSON.parse(await quorate.succeed("status", "-o", "json"));
+  const configFlag = (name: string, settings: object): string[] => {
+    const path = join(quorate.stateHome, name);
+    writeFileSync(path, JSON.stringify(settings));
+    return ["--config", path];
+  };
+  const members = { "initial-cluster": { n1: `127.0.0.1:${quorate.basePort}` } };
+  const other = configFlag("other.json", { "cluster-id": "staging", ...members });
+  const backup = join(quorate.stateHome, "backup");
+  const remote = ["del thesis", `snapshot save ${backup}`, "status", "dash --once", "heal"];
+  for (const line of remote) {
+    const { stdout, stderr } = await quorate.fail(4, ...other, "--timeout=1s", ...line.split(" "));
+    assert.match(stdout + stderr, /belongs to cluster/u, line);
+  }
+  for (const line of ["kill n1", "down --purge -y", "ps", "del thesis --name demo"]) {
+    const { stderr } = await quorate.fail(2, ...other, ...line.split(" "));
+    assert.match(stderr, /cluster staging \(from --config\) is not the local cluster/u, line);
+  }
+  await quorate.fail(2, ...other, "up");
+  for (const line of ["del thesis", "kill n1"]) {
+    const { stderr } = await quorate.fail(2, ...configFlag("empty.json", {}), ...line.split(" "));
+    assert.match(stderr, /names no address/u);
+  }
+  assert.equal(existsSync(backup), false);
+  const own = configFlag("own.json", { "cluster-id": clusterId, ...members });
+  assert.equal(await quorate.succeed(...own, "get", "thesis"), "draft\n");
+  await quorate.succeed(...own, "ps");
 });

@@ -126,3 +126,28 @@ test("an invalid credentials file or a missing password is a usage error that pr
     assert.doesNotMatch(stderr, /hunter2|PRIVATE/u);
   }
 });
+
+test("a configuration may not name a member, an address or a setting twice", async () => {
+  const cases = [
+    ['{"initial-cluster": "n1=a:1,n1=b:1"}', /names n1 twice/u],
+    ['{"initial-cluster": "n1=a:1,n2=a:1"}', /names a:1 twice/u],
+    ['{"initial-cluster": {"n1": "a:1", "\\u006e1" : "b:1",}}', /names ".*1" twice/u],
+    [
+      '{"cluster-id": "a", "initial-cluster": {"n1": "a:1"}, "cluster-id": "b"}',
+      /"cluster-id" twice/u,
+    ],
+  ] as const;
+  for (const [text, message] of cases) {
+    assert.match(await rulesOf(["--config", saved("twice.json", text)]), message);
+  }
+  const text = '{"name": "name", "data-dir": "{\\"name\\":", "initial-cluster": {"name": "a:1"}}';
+  const { target } = await choose(["--config", saved("once.json", text)]);
+  assert.deepEqual(target?.endpoints, ["a:1"]);
+});
+
+test("a configuration without an address needs endpoints from elsewhere", async () => {
+  const QUORATE_CONFIG = saved("no-address.json", '{"cluster-id": "prod"}');
+  assert.match(await rulesOf([], { QUORATE_CONFIG }), /names no address/u);
+  const { target } = await choose(["--endpoints", "a:1"], { QUORATE_CONFIG });
+  assert.equal(target?.clusterId, "prod");
+});

@@ -31,6 +31,11 @@ export interface ClientPlatform {
    * a write without a session fails if its entry is overwritten. No effect on other clusters.
    */
   readonly isInteractive?: boolean;
+  /**
+   * Puts `clusterId` in the hello, so that another cluster's node refuses even requests for its status.
+   * @internal
+   */
+  readonly sendsClusterId?: boolean;
 }
 
 /** The real network, clock and random source. */

@@ -7,8 +7,30 @@ import { parseShallowJson } from "./shallow-json.ts";
  */
 const STRING_OR_TRAILING_COMMA = /"(?:[^"\\]|\\.)*"?|,(?=\s*[\]}])/gsu;
 
-/** Parses hand-edited JSON, which may have trailing commas. @throws SyntaxError. */
+/** In valid JSON, matches a brace, or a string with the colon that makes it a key. */
+const BRACE_OR_STRING = /[{}]|("(?:[^"\\]|\\.)*")(\s*:)?/gsu;
+
+export class RepeatedKeyError extends SyntaxError {}
+
+/**
+ * Parses hand-edited JSON, which may have trailing commas.
+ * @throws SyntaxError, or RepeatedKeyError where `JSON.parse` would silently drop a value.
+ */
 export function parseLenientJson(text: string): unknown {
+  const value = parseWithTrailingCommas(text);
+  const openObjects: Set<unknown>[] = [];
+  for (const [token, string = "", colon] of text.matchAll(BRACE_OR_STRING)) {
+    if (token === "{") openObjects.push(new Set());
+    if (token === "}") openObjects.pop();
+    if (colon === undefined) continue;
+    const [keys, key] = [openObjects.at(-1), parseShallowJson(string)];
+    if (keys?.has(key) === true) throw new RepeatedKeyError(`it names ${string} twice`);
+    keys?.add(key);
+  }
+  return value;
+}
+
+function parseWithTrailingCommas(text: string): unknown {
   try {
     return parseShallowJson(text);
   } catch (error) {

@@ -83,7 +83,7 @@ async function printLogs(
   selectors: readonly string[],
   options: LogsOptions,
 ): Promise<void> {
-  const cluster = requireLocalCluster(context);
+  const cluster = requireLocalCluster(context, "show");
   const selectorsOrAll = selectors.length === 0 ? ["all"] : selectors;
   const states = ["running", "paused", "down"] as const;
   const ids = await selectLocalNodes(context, cluster, selectorsOrAll, states);

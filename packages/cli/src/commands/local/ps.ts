@@ -19,7 +19,7 @@ interface PsOptions {
 
 function clustersToShow(context: CommandContext, options: PsOptions): AllClusters {
   if (options.all) return openAllClusters(context.stateRoot);
-  const cluster = findLocalClusterOrCopy(context);
+  const cluster = findLocalClusterOrCopy(context, "show");
   return { clusters: cluster === null ? [] : [cluster], unreadable: [] };
 }
 
