@@ -144,7 +144,9 @@ export class KeySpace {
    */
   increment(key: ByteSource, options?: OrDefault<IncrementOptions>): Promise<number> {
     const { calls, writes } = this.#deps;
-    return rejectOnThrow(() => sendIncrement(calls, writes.ttlLeases, key, options));
+    return rejectOnThrow(() => sendIncrement(calls, writes.ttlLeases, key, options)).then(
+      ({ value }) => value,
+    );
   }
 
   /** Sets a key only if it does not exist. Otherwise the result contains the current record. */

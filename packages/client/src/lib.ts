@@ -13,3 +13,4 @@ export { isLockKey } from "./locks/lock-key.ts";
 export { busiestClients, listFolders } from "./recipes/overview.ts";
 export { processName, systemPlatform } from "./runtime/client-platform.ts";
 export { abandonLease } from "./store/lease.ts";
+export { incrementKey } from "./recipes/increment-key.ts";

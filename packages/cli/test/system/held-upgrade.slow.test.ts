@@ -73,6 +73,10 @@ testWithRelease(
     // The old version must be able to read everything that the new version stores and issues.
     const later = await site.addUser("later");
     const lease = await client.grantLease(600_000);
+    // The old version would apply this without a TTL, and so must the new one.
+    await newClient.put(`${PREFIX}count`, "1");
+    await newClient.increment(`${PREFIX}count`, { ttlMs: 600_000 });
+    assert.equal(await newClient.expiresInMs(`${PREFIX}count`), Infinity);
     await client.txn({
       success: [op.put(`${PREFIX}a`, "", { lease }), op.put(`${PREFIX}b`, "")],
     });
@@ -109,6 +113,9 @@ testWithRelease(
 
     const count = await writer.stop();
     await lease.revoke();
+    assert.equal(await client.increment(`${PREFIX}count`, { ttlMs: 600_000 }), 3);
+    assert.ok(Number(await client.expiresInMs(`${PREFIX}count`)) < Infinity);
+    await client.delete(`${PREFIX}count`);
     const { kvs } = await client.list({ prefix: PREFIX });
     assert.equal(kvs.length, count);
     assert.ok(kvs.every((kv) => kv.version === 1 && kv.keyText() === PREFIX + kv.text()));
@@ -117,15 +124,23 @@ testWithRelease(
 
 testWithRelease(
   PREVIOUS_RELEASE,
-  "a state machine under load is upgraded and rolled back",
+  "a state machine with timers under load is upgraded and rolled back",
   async (t, released) => {
     const app = join(temporaryFolder(t), "tickets.mjs");
     const writeModule = (library: string): void =>
       writeFileSync(
         app,
         `import { defineStateMachine } from ${JSON.stringify(library)};
-        export default defineStateMachine({ tickets: new Map(), padding: "" })
-          .command("take", Number, ({ tickets }, owner) => tickets.set(tickets.size, { owner }).size)
+        export default defineStateMachine({ tickets: new Map(), rung: [], padding: "" }, { keyPrefixes: ["rung/"] })
+          .command("ring", Number, ({ rung }, owner, { put }) => {
+            rung.push(owner);
+            put("rung/" + owner, "");
+          })
+          .command("take", Number, ({ tickets }, owner, { schedule, timeMs }) => {
+            schedule(String(owner), timeMs + (owner % 2) * 500, "ring", owner);
+            return tickets.set(tickets.size, { owner }).size;
+          })
+          .query("rung", Number, ({ rung }, count) => (rung.length < count ? null : rung))
           .command("pad", (state, _, { index }) => {
             state.padding = String(index).padEnd(${PADDING_BYTES});
           })
@@ -177,6 +192,17 @@ testWithRelease(
         owners,
       );
     }
+    const waiting = { waitMs: GENEROUS_MS };
+    const rung = (await oldClient.application().query("rung", owners.length, waiting)) as number[];
+    assert.deepEqual(
+      rung.toSorted((a, b) => a - b),
+      owners,
+    );
+    const { kvs: rungKeys } = await oldClient.list({ prefix: "rung/" });
+    assert.deepEqual(
+      rungKeys.map(({ version }) => version),
+      owners.map(() => 1),
+    );
     const { kvs } = await oldClient.list({ prefix: PREFIX });
     assert.equal(kvs.length, owners.length);
     assert.ok(kvs.every((kv) => kv.version === 1 && kv.keyText() === PREFIX + kv.text()));

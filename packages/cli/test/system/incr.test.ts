@@ -27,9 +27,10 @@ test("quorate incr", async (t) => {
     },
   );
 
-  await t.test("--ttl leaves only the lease of the key that it created", async () => {
+  await t.test("--ttl leaves only the leases of the keys that had none", async () => {
     for (const key of ["window", "window", "n"]) await quorate.succeed("incr", key, "--ttl", "1h");
     assert.equal(await quorate.succeed("get", "window"), "2\n");
-    assert.equal((await json("lease", "list")).leases.length, 1);
+    assert.equal((await json("lease", "list")).leases.length, 2);
+    assert.match((await quorate.fail(2, "incr", "n", "--ttl", "60ms")).stderr, /at least/u);
   });
 });

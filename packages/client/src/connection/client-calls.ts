@@ -41,7 +41,7 @@ export interface ClientResource {
   /** The client was closed. */
   end(error: RequestError): void;
   /** Present if the object needs an open client in order to stop. Called before `end`. */
-  stopBeforeClose?(): Promise<void>;
+  stopBeforeClose?(): Promise<unknown> | null;
   /**
    * Ends the object at once if its deadline has passed, without waiting for a timer. Present only
    * if the object can expire.

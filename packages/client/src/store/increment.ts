@@ -26,7 +26,7 @@ export interface IncrementChoices {
 }
 
 export interface IncrementOptions extends IncrementChoices, RequestOptions {
-  /** The time to live of a key that the increment creates. Later increments do not extend it. */
+  /** The time to live of a key that is missing or has none. Later increments do not extend it. */
   readonly ttlMs?: number;
 }
 
@@ -60,20 +60,29 @@ function incrementStep(key: ByteSource, passed: PassedOptions): Step<IncrementAn
   });
 }
 
-/** Sends an increment as a transaction of its own, and resolves with the sum. */
+export interface IncrementResult extends IncrementAnswer {
+  readonly revision: number;
+  /** Whether the key had a lease, which it has kept. */
+  readonly hadLease: boolean;
+}
+
+/** Sends an increment as a transaction of its own. */
 export function sendIncrement(
   calls: ClientCalls,
   ttlLeases: TtlLeases,
   key: ByteSource,
   options?: OrDefault<IncrementOptions>,
-): Promise<number> {
+): Promise<IncrementResult> {
   const passed = new PassedOptions(options, CALL_OPTIONS, INCREMENT_RULES);
   const step = incrementStep(key, passed);
   const ttlMs = ttlOption(passed);
   const limits = calls.limitsOf(passed);
   if (ttlMs === null) return send(calls, step, limits);
-  return ttlLeases.writeWithLeases([ttlMs], limits, (leaseOf, remainingLimits) =>
-    send(calls, withLease(step, leaseOf(ttlMs)), remainingLimits),
+  return ttlLeases.writeWithLeases(
+    [ttlMs],
+    limits,
+    (leaseOf, remainingLimits) => send(calls, withLease(step, leaseOf(ttlMs)), remainingLimits),
+    ({ hadLease }) => !hadLease,
   );
 }
 
@@ -81,7 +90,7 @@ function send(
   calls: ClientCalls,
   { operation, read }: Step<IncrementAnswer>,
   limits: RequestLimits,
-): Promise<number> {
+): Promise<IncrementResult> {
   const transaction = { compare: [], success: [operation], failure: [] };
   return calls.write(transactionBytes(transaction), limits, (session) =>
     callRequest("Txn", {
@@ -90,7 +99,9 @@ function send(
       extractResult: ({ revision, answer }) => {
         calls.noteRevision(revision);
         const [response] = answer.responses;
-        return response === undefined ? null : (read(response)?.value ?? null);
+        if (response?.kind !== "put") return null;
+        const hadLease = (response.prevKv?.lease ?? null) !== null;
+        return { ...(read(response) as IncrementAnswer), revision, hadLease };
       },
     }),
   );

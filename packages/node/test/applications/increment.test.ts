@@ -21,7 +21,7 @@ test("increment: concurrent calls get distinct sums, also in a namespace and a t
   assert.equal((await scene.until(client.get("shop/hits"))).found?.text(), "-10");
 });
 
-test("increment: ttlMs gives fixed windows, and leaves a permanent key permanent", async (scene) => {
+test("increment: ttlMs gives fixed windows, also to a key that had no TTL", async (scene) => {
   const client = await connect(scene);
   const count = (key: string) => scene.until(client.increment(key, { ttlMs: 3000 }));
   await scene.until(client.put("permanent", "10"));
@@ -29,7 +29,37 @@ test("increment: ttlMs gives fixed windows, and leaves a permanent key permanent
   await scene.runFor(2000);
   assert.deepEqual([await count("window"), await scene.until(client.increment("window"))], [2, 3]);
   await scene.runFor(1800);
-  assert.deepEqual([await count("window"), await count("permanent")], [1, 12]);
+  assert.deepEqual([await count("window"), await count("permanent")], [1, 1]);
+});
+
+test("increment: a program's own lease is only for a new key, so revoking it deletes no other", async (scene) => {
+  const client = await connect(scene);
+  await scene.until(client.put("n", "10"));
+  const lease = await scene.until(client.grantLease(60_000));
+  await scene.until(client.increment("n", { lease }));
+  await scene.until(lease.revoke());
+  assert.equal(await scene.until(client.increment("n")), 12);
+});
+
+test("ttlMs: a client that closes revokes the leases that got no key, and no others", async (scene) => {
+  const { endpoints } = await scene.cluster();
+  const options = { ttlMs: 3_600_000 };
+  for (const round of [1, 2, 3]) {
+    const { client } = scene.program(`app${round}`, { endpoints });
+    for (let count = 0; count < 3; count++) await scene.until(client.increment("n", options));
+    await scene.until(client.putIfAbsent("once", "", { ttlMs: 600_000 }));
+    // Its lease is shared with increments that did not use it.
+    const inFlight = round === 3 ? client.increment("last", options).catch(() => null) : null;
+    await scene.runFor(0.01);
+    await scene.until(Promise.all([client.close(), inFlight]));
+  }
+  const { client } = scene.program("reader", { endpoints });
+  const { kvs } = await scene.until(client.list({ prefix: "" }));
+  assert.deepEqual(
+    kvs.map((kv) => `${kv.keyText()}=${kv.text()}`),
+    ["last=1", "n=9", "once="],
+  );
+  assert.equal((await scene.until(client.leases())).length, 3);
 });
 
 test("increment: refuses a text and options that it cannot honour", async (scene) => {

@@ -46,6 +46,8 @@ const UNREACHABLE_REVISION = Number.MAX_SAFE_INTEGER;
  * last is -1 as an int64, because etcd clients can choose negative ids.
  */
 const LEASE_IDS: readonly LeaseId[] = ["1", "2", "a0", "7fffffffffffffff", "ffffffffffffffff"];
+/** Increments treat the lease of a TTL differently, and etcd's API refuses its id. */
+const NATIVE_LEASE_IDS: readonly LeaseId[] = [...LEASE_IDS, "7717710000000001"];
 /**
  * Boundary sizes for values: thresholds at which the store or the log changes behaviour, and the
  * size limits of older data formats.
@@ -164,7 +166,7 @@ export class FieldGenerator {
   }
 
   lease(): LeaseId {
-    return this.random.pick(LEASE_IDS);
+    return this.random.pick(this.limits.allowsIncrements === true ? NATIVE_LEASE_IDS : LEASE_IDS);
   }
 
   leaseTtlMs(): number {

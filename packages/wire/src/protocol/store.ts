@@ -83,8 +83,8 @@ export interface PutOperation {
 }
 
 /**
- * A put whose value is the key's decimal value plus `increment`. Only a new key gets `lease`. Its
- * response is the previous record, from which the client computes the sum.
+ * A put whose value is the key's decimal value plus `increment`. A new key gets `lease`, and so does
+ * one without a lease if it is a TTL's. Its response is the previous record, from which the client computes the sum.
  */
 export interface IncrementOperation extends PutOperation {
   readonly increment: number;

@@ -1,6 +1,5 @@
-import assert from "node:assert/strict";
-
-import { type LeaseId, op, type QuorateClient } from "@quorate/client/lib";
+import { incrementKey } from "@quorate/client/lib";
+import { LIMITS } from "@quorate/wire";
 
 import type { CommandLine } from "../../input/command-line.ts";
 import type { CommandContext } from "../../input/context.ts";
@@ -10,7 +9,6 @@ import { leaseTtlArgument } from "../../keys/lease-arguments.ts";
 import { jsonBytes, jsonCount } from "../../output/json.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { sendRequest } from "../../target/request.ts";
-import { withNewLease } from "./put.ts";
 
 const EXAMPLES = `
 Examples:
@@ -25,29 +23,18 @@ interface IncrFlags extends KeyFlags, IncrementFlags {
   readonly ttl?: number;
 }
 
-async function sendIncrement(client: QuorateClient, key: Uint8Array, flags: IncrFlags) {
-  const send = async (lease: LeaseId | null) => {
-    const result = await client.txn({ success: [op.increment(key, { by: flags.by, lease })] });
-    assert.ok(result.succeeded, "a transaction without conditions succeeds");
-    return { ...result.responses[0], revision: result.revision };
-  };
-  if (flags.ttl === undefined) return await send(flags.lease ?? null);
-  return await withNewLease(client, flags.ttl, async (lease) => {
-    const result = await send(lease);
-    // A script that counts would otherwise leave an empty lease with each call. The increment has
-    // taken effect, so a failure here must not be reported: the lease then just expires.
-    if (!result.created) await client.revokeLease(lease).catch(() => undefined);
-    return result;
-  });
-}
-
 async function incr(context: CommandContext, keyText: string, flags: IncrFlags): Promise<void> {
   const key = parseKey(keyText, flags);
   if (flags.ttl !== undefined && flags.lease !== undefined) {
     throw new CommandError("usage", "--ttl and --lease cannot be combined");
   }
+  const minMs = LIMITS.leaseTtlMinMs.value;
+  if (flags.ttl !== undefined && flags.ttl < minMs) {
+    throw new CommandError("usage", `--ttl must be at least ${minMs / 1000}s, the shortest lease`);
+  }
+  const expiry = flags.ttl === undefined ? { lease: flags.lease ?? null } : { ttlMs: flags.ttl };
   const { value, created, revision } = await sendRequest(context, { isWrite: true }, (client) =>
-    sendIncrement(client, key, flags),
+    incrementKey(client, key, { by: flags.by, ...expiry }),
   );
   context.printer.line(String(value));
   context.printer.printJsonDocument("IncrementResult", {
@@ -66,7 +53,7 @@ export function addIncrCommand({ program, runAction }: CommandLine): void {
   addIncrementFlags(addKeyArgument(command))
     .option(
       "--ttl <duration>",
-      "if the key is new, delete it after this time: 60 (seconds), 10m",
+      "if the key is new or has no TTL, delete it after this time: 60 (seconds), 10m",
       leaseTtlArgument,
     )
     .addHelpText("after", EXAMPLES)

@@ -1,7 +1,8 @@
-import type { IncrementOperation, PutOperation } from "@quorate/wire";
+import { type IncrementOperation, isTtlLeaseId, type PutOperation } from "@quorate/wire";
 import type { StoreRefusal } from "../commands/kv-result.ts";
-import type { VersionStore } from "../mvcc/version-store.ts";
 import { NO_SLOT } from "../mvcc/version-table.ts";
+import { hasFeature } from "../primitives/features.ts";
+import type { KvState } from "../state/kv-state.ts";
 
 const COUNTER_MAX_BYTES = String(Number.MIN_SAFE_INTEGER).length;
 
@@ -18,16 +19,21 @@ export const INVALID_COUNTER: StoreRefusal = {
  * @param revision The revision before the transaction, so that a retry gets the original sum.
  */
 export function resolveIncrement(
-  store: VersionStore,
+  state: KvState,
   { increment, ...put }: IncrementOperation,
   revision: number,
 ): PutOperation | null {
+  const store = state.versions;
   const version = store.findAt(put.key, { revision, sub: Infinity });
   const exists = version !== NO_SLOT;
   const sum = (exists ? parseCounter(store.viewOf(version)) : 0) + increment;
   if (!Number.isSafeInteger(sum)) return null;
   const value = Buffer.from(String(sum));
-  return { ...put, value, ignoreLease: exists, lease: exists ? null : put.lease };
+  // Not a program's own lease, which it may revoke on seeing that the key existed.
+  const addsTtl =
+    put.lease !== null && isTtlLeaseId(put.lease) && hasFeature(state, "incrementAddsTtl");
+  const ignoreLease = exists && (!addsTtl || store.hasLease(version));
+  return { ...put, value, ignoreLease, lease: ignoreLease ? null : put.lease };
 }
 
 /** NaN unless `value` is exactly what an increment would write. */

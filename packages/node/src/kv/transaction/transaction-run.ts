@@ -216,7 +216,7 @@ export class TransactionRun {
     for (const step of succeeded ? transaction.success : transaction.failure) {
       if ("increment" in step) {
         if (this.#chargeStepAndShouldYield()) yield;
-        const put = resolveIncrement(this.#store, step, this.start.revision);
+        const put = resolveIncrement(this.#state, step, this.start.revision);
         if (put === null) this.#hasInvalidCounter = true;
         else steps.push(put);
       } else steps.push(step.kind === "txn" ? yield* this.#plan(step) : step);

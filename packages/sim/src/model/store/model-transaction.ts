@@ -1,4 +1,5 @@
 import type { Compare, IncrementOperation, LogIndex, Operation, Transaction } from "@quorate/wire";
+import { isTtlLeaseId } from "@quorate/wire";
 import { validateTransaction } from "./model-checks.ts";
 import type { ModelSelection } from "./model-range.ts";
 import { applySelection } from "./model-range.ts";
@@ -27,6 +28,7 @@ export interface TransactionContext {
   readonly compactRevision: number;
   readonly operationsMax?: number;
   readonly allowsIncrements: boolean;
+  readonly incrementsAddTtl: boolean;
   isLeaseAlive(lease: string): boolean;
 }
 
@@ -55,7 +57,7 @@ export function transact(
     ...steps.map((step) => checkRange(revision, step, context)),
   ];
   const firstRefusal = refusals.find((one) => one !== null);
-  return firstRefusal ?? run(store, { index, revision: revision + 1 }, transaction);
+  return firstRefusal ?? run(store, { index, revision: revision + 1 }, transaction, context);
 }
 
 /**
@@ -96,6 +98,16 @@ function sumOf(store: ModelStore, { key, increment }: IncrementOperation): ByteT
   return fits ? String(sum) : null;
 }
 
+/** Whether an increment ignores its own lease. */
+function keepsLease(
+  before: ModelRecord | null,
+  { lease }: IncrementOperation,
+  { incrementsAddTtl }: TransactionContext,
+): boolean {
+  if (before === null) return false;
+  return before.lease !== null || !incrementsAddTtl || lease === null || !isTtlLeaseId(lease);
+}
+
 function checkPut(
   store: ModelStore,
   step: Step,
@@ -104,7 +116,7 @@ function checkPut(
 ): ModelRefusal | null {
   if (step.kind !== "put") return null;
   const key = toByteText(step.key);
-  if ("increment" in step && store.find(key) !== null) return null;
+  if ("increment" in step && keepsLease(store.find(key), step, context)) return null;
   const needsExistingKey = step.ignoreValue || step.ignoreLease;
   // An earlier step may have deleted the key. Validation normally rejects a put and a delete of the
   // same key, but not if the delete's range is open-ended.
@@ -131,16 +143,20 @@ function run(
   store: ModelStore,
   writePosition: { readonly index: LogIndex; readonly revision: number },
   transaction: Transaction,
+  context: TransactionContext,
 ): ModelTransactionAnswer {
   const { succeeded, branch } = selectBranch(store, writePosition.revision - 1, transaction);
   const responses = branch.map((step): ModelTransactionAnswer["responses"][number] => {
     switch (step.kind) {
       case "txn":
-        return { kind: "txn", ...run(store, writePosition, step) };
+        return { kind: "txn", ...run(store, writePosition, step, context) };
       case "put": {
         const key = toByteText(step.key);
         const before = store.find(key);
-        store.put(writePosition.index, writePosition.revision, { key, ...written(store, step) });
+        store.put(writePosition.index, writePosition.revision, {
+          key,
+          ...written(store, step, context),
+        });
         return { kind: "put", prevKv: step.prevKv ? before : null };
       }
       case "deleteRange": {
@@ -161,10 +177,12 @@ function run(
 function written(
   store: ModelStore,
   step: Extract<Step, { kind: "put" }>,
+  context: TransactionContext,
 ): Pick<ModelRecord, "value" | "lease"> {
   const before = store.find(toByteText(step.key));
   if ("increment" in step) {
-    return { value: sumOf(store, step) ?? "", lease: before === null ? step.lease : before.lease };
+    const lease = keepsLease(before, step, context) ? (before?.lease ?? null) : step.lease;
+    return { value: sumOf(store, step) ?? "", lease };
   }
   return {
     value: step.ignoreValue ? (before?.value ?? "") : toByteText(step.value),
