@@ -232,10 +232,7 @@ export async function explainFailure(failedRequest: FailedRequest): Promise<Comm
     // `missingNodesLine` and `attemptLines` would describe the same nodes, so only one of them is
     // shown.
     ...(missingNodesLine === null || attemptLines.length > 0 ? [] : [missingNodesLine]),
-    ...(isUnreachable && attemptLines.length === 0
-      ? describeRefusals(target, report)
-      : attemptLines),
-    ...(isUnreachable ? [`endpoints: ${target.endpointsSource}`] : []),
+    ...(isUnreachable ? describeUnreachable(target, report, attemptLines) : attemptLines),
     ...(reason === "outcomeUnknown"
       ? ["the write may still be applied: read the current state before you retry"]
       : []),
@@ -252,6 +249,15 @@ export async function explainFailure(failedRequest: FailedRequest): Promise<Comm
     try: withCommand(repairs, status),
     cause: error,
   });
+}
+
+function describeUnreachable(
+  target: Target,
+  report: ClusterReport,
+  attemptLines: readonly string[],
+): string[] {
+  const lines = attemptLines.length === 0 ? describeRefusals(target, report) : attemptLines;
+  return [...lines, `endpoints: ${target.endpointsSource}`];
 }
 
 /** Appends `command`, unless it is already suggested with a note. */

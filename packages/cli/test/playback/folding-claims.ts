@@ -52,7 +52,8 @@ function auditCauses(episode: Episode, text: string): void {
           ({ message, nodeId }) => nodeId === id && message?.label === "would vote",
         )?.message;
       const drawn = steps.slice(0, at).flatMap(messagesOf);
-      assert.ok(!lastGrant || drawn.includes(lastGrant), `${id} has no answer\n${text}`);
+      if (lastGrant === undefined || lastGrant === null) continue;
+      assert.ok(drawn.includes(lastGrant), `${id} has no answer\n${text}`);
     }
   }
 }

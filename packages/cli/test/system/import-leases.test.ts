@@ -54,6 +54,7 @@ test("export and import of keys with a lease", async (context) => {
 
   await context.test("a newer export carries a renewed lease's end to its keys", async () => {
     const endingIn = (hours: number): object => {
+      // oxlint-disable-next-line no-restricted-properties -- An export's times are those of the real clock.
       const expiresAt = new Date(Date.now() + hours * HOUR_MS).toISOString();
       return { key: "renewed", lease: "e1", expiresAt };
     };

@@ -9,7 +9,7 @@ export interface ClientPlatform {
   readonly random: () => number;
   /** Returns a unique id for this client instance. */
   readonly newBootId: () => string;
-  /** The default of `clientName`. */
+  /** @internal The default of `clientName`. */
   readonly processName?: () => string;
   /**
    * Time since the machine started, in ms. Unlike `stack.nowMs`, it includes the time for which the

@@ -78,13 +78,7 @@ export function parseDefiniteKeysArgument(keys: unknown, options?: unknown): Key
   const range = parseKeysArgument(keys, options);
   if (!isSelectionObject(keys) || ALL_KEYS_MARK in keys) return range;
   const start = (keys.prefix ?? null) === null ? "from" : "prefix";
-  if ((keys[start] ?? null) !== null && boundArgument(start, keys[start]).byteLength === 0) {
-    const advice =
-      (keys.to ?? null) === null
-        ? "for every key, pass ALL_KEYS"
-        : 'for an open range, leave out "from"';
-    throw invalidArgument(start, keys[start], `at least one byte (${advice})`);
-  }
+  rejectEmptyStart(start, keys[start] ?? null, (keys.to ?? null) !== null);
   if (start === "prefix") return range;
   const stranger = Object.keys(keys).find((name) => !SELECTION_FIELDS.includes(name));
   if (stranger !== undefined && !("from" in keys && "to" in keys)) {
@@ -95,6 +89,12 @@ export function parseDefiniteKeysArgument(keys: unknown, options?: unknown): Key
     throw invalidArgument(end, keys[end], `a key (for an open range, leave out "${end}")`);
   }
   return range;
+}
+
+function rejectEmptyStart(field: "from" | "prefix", start: unknown, hasEnd: boolean): void {
+  if (start === null || boundArgument(field, start).byteLength > 0) return;
+  const advice = hasEnd ? 'for an open range, leave out "from"' : "for every key, pass ALL_KEYS";
+  throw invalidArgument(field, start, `at least one byte (${advice})`);
 }
 
 /**

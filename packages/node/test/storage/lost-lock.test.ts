@@ -18,7 +18,7 @@ function inOtherProcess(call: string): string {
     process.exit();`;
   const args = ["--conditions=@quorate/source", "--input-type=module", "-e", program];
   const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: "utf8" });
-  return stdout.trim() || stderr;
+  return stdout === "" ? stderr : stdout.trim();
 }
 
 test("a member's directory stays locked after its own process has read the database's file", async (t) => {

@@ -137,6 +137,7 @@ test("a write-ahead log that a full disk has made us shrink is never refused", a
   };
   append(1);
   // The first transaction after the checkpoint finds the disk full, and so does the refilling.
+  // oxlint-disable-next-line typescript/unbound-method -- called with its object below
   const { pragma } = SqliteDatabase.prototype;
   const { writeSync } = fs;
   let isFull = true;

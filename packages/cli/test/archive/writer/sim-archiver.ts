@@ -22,6 +22,7 @@ export interface ArchiverEnvironment {
   /** The probability that a write to the target takes effect, and then reports a failure. */
   readonly lostReplies: number;
   readonly backupMs: number;
+  readonly retentionMs: number;
   store(name: string, bytes: Uint8Array): void;
   remove(name: string): void;
   /** Called after each change of the target. */
@@ -42,7 +43,11 @@ export class SimArchiver {
   #pausedUntilMs = 0;
   #file: Uint8Array | null = null;
 
-  constructor(world: ArchiverEnvironment, host: string, retentionMs: number | null) {
+  constructor(
+    world: ArchiverEnvironment,
+    host: string,
+    retentionMs: number | null = world.retentionMs,
+  ) {
     const { clock, archivers } = world;
     this.#world = world;
     this.progress.upToDateAtMs += clock.nowMs();
