@@ -78,7 +78,7 @@ test("a command with --config acts on that cluster, or on none", async (context)
   }
   for (const line of ["kill n1", "down --purge -y", "ps", "del thesis --name demo"]) {
     const { stderr } = await quorate.fail(2, ...other, ...line.split(" "));
-    assert.match(stderr, /cluster staging \(from --config\) is not the local cluster/u, line);
+    assert.match(stderr, /the cluster-id of --config is not that of the local cluster/u, line);
   }
   await quorate.fail(2, ...other, "up");
   for (const line of ["del thesis", "kill n1"]) {
