@@ -1931,6 +1931,8 @@ declare const STATUS: Structure<{
     readonly postponedTimers: number | null;
     readonly overdueMs: number | null;
     readonly failure?: string;
+    readonly moduleHash?: string;
+    readonly missingCommands?: readonly string[];
   }>;
   voteFloor: Optional<{ readonly index: number; readonly term: number } | null>;
 }>;

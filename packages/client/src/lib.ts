@@ -14,3 +14,4 @@ export { busiestClients, listFolders } from "./recipes/overview.ts";
 export { processName, systemPlatform } from "./runtime/client-platform.ts";
 export { abandonLease } from "./store/lease.ts";
 export { incrementKey } from "./recipes/increment-key.ts";
+export { readListingPage } from "./recipes/listing.ts";

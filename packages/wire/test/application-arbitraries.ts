@@ -10,7 +10,7 @@ import {
   sometimesWith,
 } from "./arbitrary-values.ts";
 
-type ApplicationType = `${"Apply" | "Query"}${"" | "Reply"}`;
+type ApplicationType = `${"Apply" | "Query"}${"" | "Reply"}` | "ReadListing" | "ListingReply";
 
 export function applicationMessages(sessionOperation: fc.Arbitrary<SessionOperation>): {
   readonly [T in ApplicationType]: fc.Arbitrary<MessageOf<T>>;
@@ -40,6 +40,19 @@ export function applicationMessages(sessionOperation: fc.Arbitrary<SessionOperat
       revision: integer,
       appliedIndex: integer,
       answer: orNull(bytes()),
+    }),
+    ReadListing: message("ReadListing", {
+      requestId: integer,
+      listingId: fc.uuid(),
+      subject: fc.constantFrom("state", "timers"),
+      selector: fc.string(),
+      pageNumber: integer,
+    }),
+    ListingReply: message("ListingReply", {
+      requestId: integer,
+      page: orNull(bytes()),
+      isLast: fc.boolean(),
+      notFound: orNull(fc.string()),
     }),
   };
 }

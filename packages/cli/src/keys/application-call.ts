@@ -58,7 +58,7 @@ function readResult(reply: Uint8Array): unknown {
   throw new CommandError("failed", visibleText([...new Set(value as string[])].join(": ")));
 }
 
-function toJson(result: unknown): string | undefined {
+export function toJson(result: unknown): string | undefined {
   try {
     return JSON.stringify(result, replaceForJson);
   } catch {

@@ -85,7 +85,12 @@ export function plainJsonLine(fields: Readonly<Record<string, JsonValue>>): stri
 
 /** Serializes a value, escaping everything that a terminal would interpret. */
 function terminalSafeJson(value: JsonValue, indent = 0): string {
-  return JSON.stringify(value, null, indent).replace(
+  return escapeTerminalControls(JSON.stringify(value, null, indent));
+}
+
+/** `json` may be any part of a document. */
+export function escapeTerminalControls(json: string): string {
+  return json.replace(
     TERMINAL_CONTROLS,
     (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
   );

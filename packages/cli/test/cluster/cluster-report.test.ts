@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
 
-import type { MemberRole, NodeStatus, PeerStatus } from "@quorate/wire";
+import { temporaryFolder } from "@quorate/testkit/temporary-folder";
+import type { MemberRole, NodeStatus, PeerStatus, StateMachineActivity } from "@quorate/wire";
 import { NO_SNAPSHOT_ROOM } from "@quorate/wire";
 
 import type { NodeObservation } from "../../src/cluster/health/node-health.ts";
@@ -17,6 +20,8 @@ import { describeMissing, repairCommands } from "../../src/cluster/health/missin
 import { withoutNode } from "../../src/cluster/reports/loss-plan.ts";
 import { reportFields } from "../../src/cluster/reports/status-table.ts";
 import { promotionProgress, isRemoved } from "../../src/cluster/health/members.ts";
+import { stateMachineLines } from "../../src/cluster/reports/state-machine-lines.ts";
+import type { Hints } from "../../src/shell/hints.ts";
 import { diagnose } from "../../src/why/answers.ts";
 import { cutFrom, replied, statusOf } from "../dash/synthetic.ts";
 
@@ -549,4 +554,43 @@ test("cluster status: failing timers are a warning that why explains, and that b
   assert.deepEqual(remediesOf(report), ["quorate query --timers"]);
   const alsoStalled = reportWith(2, answered("n3", { storageState: "stalled" }));
   assert.match(remediesOf(alsoStalled).join(), /^check the disk.*,quorate query --timers$/u);
+});
+
+test("cluster status: names the members' modules, and a file that they have not loaded, and stays healthy", (t) => {
+  const path = join(temporaryFolder(t), "app.ts");
+  writeFileSync(path, "");
+  const counts = { handlerFailures: 0, timerFailures: 0, timers: null, postponedTimers: null };
+  const reportWith = (...activities: Partial<StateMachineActivity>[]) =>
+    reportCluster(
+      activities.map((facts, at) =>
+        answered(`n${at + 1}`, {
+          role: at === 0 ? "leader" : "follower",
+          stateMachineLog: "effects",
+          stateMachineActivity: { ...counts, overdueMs: null, ...facts },
+        }),
+      ),
+    );
+  const linesOf = (report: ReturnType<typeof reportWith>): string[] =>
+    stateMachineLines(
+      report,
+      (_tone, text) => text,
+      { rewrite: String } as unknown as Hints,
+      path,
+    ).slice(1);
+  const [current, old, of09] = [{ moduleHash: "e3b0c44298fc" }, { moduleHash: "1d" }, {}];
+  assert.deepEqual(linesOf(reportWith(of09, of09, of09)), []);
+  assert.deepEqual(linesOf(reportWith(current, of09, current)), [
+    "Its module's hash is e3b0c44298fc on n1 and n3.",
+  ]);
+  const mixed = reportWith(current, old, current);
+  assert.equal(mixed.health, "healthy");
+  assert.deepEqual(linesOf(mixed), [
+    "! The members run different modules: e3b0c44298fc on n1 and n3; 1d on n2.",
+    `! ${path} is not what n2 loaded. Restart one node at a time: quorate restart n2`,
+  ]);
+  const forgetful = reportWith(old, { ...current, missingCommands: ["renew"] }, old);
+  assert.deepEqual(
+    [forgetful.reasons, findRestartBlockers(forgetful)],
+    [["timers name a command that the module of n2 lacks: renew"], []],
+  );
 });

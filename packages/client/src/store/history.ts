@@ -37,7 +37,7 @@ export interface HistoryChange extends StoredRecord {
   /** When the change was made, by the leader's clock. Null for a change from before version 0.3. */
   readonly time: Date | null;
   /**
-   * Who made the change: a user's name, or `(admin)` if the admin's certificate was used. Null if
+   * Who made the change: a user's name, `(admin)` for the admin's certificate, or `(timer)`. Null if
    * no user did, as when a lease expires.
    */
   readonly user: string | null;

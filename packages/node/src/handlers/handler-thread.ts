@@ -4,6 +4,7 @@ import { stateMachineCodeOf } from "@quorate/wire";
 import { compactState } from "./effects.ts";
 import { freezeBuiltIns } from "./freeze-built-ins.ts";
 import { describeThrown, HandlerHost } from "./handler-host.ts";
+import { buildListing } from "./listing.ts";
 import { importDefault, instantiate } from "./module-export.ts";
 import { joinRecords, splitRecords } from "./records.ts";
 import {
@@ -20,7 +21,7 @@ const BATCH_MAX_MS = 10;
 
 const port = parentPort as MessagePort;
 const data = workerData as ThreadData;
-const post = (message: FromThread | Uint8Array): void => port.postMessage(message, []);
+const post = (message: FromThread): void => port.postMessage(message, []);
 
 async function serve(path: string, progress: Int32Array): Promise<void> {
   const code = stateMachineCodeOf(await instantiate(await importDefault(path)));
@@ -59,4 +60,4 @@ async function serve(path: string, progress: Int32Array): Promise<void> {
 }
 
 if ("path" in data) await serve(data.path, data.progress);
-else post(compactState(data));
+else port.postMessage("subject" in data ? buildListing(data) : compactState(data), []);

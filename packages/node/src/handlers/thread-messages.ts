@@ -1,8 +1,11 @@
 import type { EncodedState } from "./effects.ts";
-import type { Batch, BatchResult } from "./handler-runner.ts";
+import type { Batch, BatchResult, ListingJob } from "./handler-runner.ts";
 
-/** A thread either runs a module's handlers, or compacts one state and ends. */
-export type ThreadData = { readonly path: string; readonly progress: Int32Array } | EncodedState;
+/** A thread either runs a module's handlers, or compacts or lists one state and ends. */
+export type ThreadData =
+  | { readonly path: string; readonly progress: Int32Array }
+  | EncodedState
+  | ListingJob;
 
 /**
  * The shared counters in `progress`. `STEP` changes with each call, and `POSITION` is that call's

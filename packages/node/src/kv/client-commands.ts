@@ -19,8 +19,10 @@ import type {
 } from "./commands/kv-command.ts";
 import type { ChangeResult, KvResult, StoreRefusal } from "./commands/kv-result.ts";
 import { STALE_DRAFT } from "./commands/kv-result.ts";
+import { isTimerLabel } from "./commands/machine-entry-codec.ts";
 import { hasFeature } from "./primitives/features.ts";
 import type { HostedApplication } from "./hosted-application.ts";
+import { TIMER_AUTHOR_NAME } from "./state/authors.ts";
 import type { KvState } from "./state/kv-state.ts";
 import type { AppliedChange } from "./store-change.ts";
 import {
@@ -295,11 +297,12 @@ export class ClientCommands {
     };
   }
 
-  /** The module's authority covers the keys, and their history names the caller. */
+  /** The module's authority covers the keys, and their history names the caller, or that it was a timer. */
   #applyMachineEntry(entry: MachineEntry): Uint8Array {
     const { reply, writes } = this.#application().applyEntry(entry);
     if (writes === null) return reply;
-    this.#state.setWriteAuthor(this.#rights);
+    const isTimer = hasFeature(this.#state, "timerAuthor") && isTimerLabel(entry.label);
+    this.#state.setWriteAuthor(isTimer ? { name: TIMER_AUTHOR_NAME } : this.#rights);
     const keyWrites = [...decodeKeyWrites(writes)];
     this.#state.versions.work += WORK_UNITS_PER_STEP * keyWrites.length;
     applyCommandWrites(this.#state, keyWrites);

@@ -60,6 +60,10 @@ export class LoggedMachine implements StreamingApplication, QueryHandler {
     return this.#version;
   }
 
+  get commandNames(): readonly string[] {
+    return [...(stateMachineCodeOf(this.#replayer)?.commandNames ?? [])];
+  }
+
   /** Whether the state is the result of logged calls, and so depends on the module's code. */
   get dependsOnCalls(): boolean {
     return this.#version === 0 && stateMachineCodeOf(this.#replayer)?.hasAppliedCalls() === true;

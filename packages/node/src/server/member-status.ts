@@ -135,7 +135,8 @@ function stateMachineActivityField({
   store: { machine },
   wallMs,
 }: Dependencies): Pick<NodeStatus, "stateMachineActivity"> {
-  return machine === null ? {} : { stateMachineActivity: machine.activity.report(wallMs()) };
+  if (machine === null) return {};
+  return { stateMachineActivity: machine.activity.report(wallMs(), machine.runner?.moduleHash) };
 }
 
 function memberStatuses({ roster, handshakes }: Dependencies, view: RaftView): MemberStatus[] {

@@ -20,6 +20,7 @@ import { ReadRequests } from "./reads/read-requests.ts";
 import type { ReadRequest, ScheduleRead } from "./reads/read-requests.ts";
 import type { Refusal } from "./refusal.ts";
 import { CommandEvaluator } from "./state-machine/command-evaluator.ts";
+import { Listings } from "./state-machine/listings.ts";
 import { StoreQuota } from "./writes/store-quota.ts";
 import type { WriteRequest } from "./writes/write-requests.ts";
 import { WriteRequests } from "./writes/write-requests.ts";
@@ -58,6 +59,7 @@ export class RequestRouter {
   /** Null unless the application comes from `defineStateMachine`. */
   readonly #commands: CommandEvaluator | null;
   readonly #leases: LeaseRequests;
+  readonly #listings: Listings;
   readonly #quota: StoreQuota;
   readonly #accessRequests: AccessRequests;
   /**
@@ -99,6 +101,10 @@ export class RequestRouter {
     Txn: (request, done, context) => this.#write(request, done, context),
     Apply: (request, done, context) => this.#write(request, done, context),
     Query: (request, done, context) => this.#queries.query(request, done, context),
+    ReadListing: (request, done, context) => {
+      const read = (): void => done(this.#listings.read(request));
+      this.#reads.whenUpToDate(done, read, this.#createReadScheduler(request, done, context));
+    },
     Compact: (request, done, context) => this.#write(request, done, context),
     RaiseRevision: (request, done, context) => this.#write(request, done, context),
     LeaseGrant: (request, done, context) => this.#write(request, done, context),
@@ -169,6 +175,7 @@ export class RequestRouter {
     this.#applyCostLimiter = new ExpensiveWriteThrottle(node);
     this.#reads = new ReadRequests(node);
     this.#queries = new QueryRequests(node, this.#reads);
+    this.#listings = new Listings(node);
     this.#readPacer = new ReadPacer(store, clock);
     this.#writes = new WriteRequests(node);
     this.#commands =
@@ -197,6 +204,7 @@ export class RequestRouter {
   stop(): void {
     this.#commands?.stop();
     this.#queries.stop();
+    this.#listings.stop();
   }
 
   get isStopping(): boolean {

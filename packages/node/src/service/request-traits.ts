@@ -313,6 +313,7 @@ const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<R
   ExpireTimer: DEFAULT_TRAITS,
   AimFault: { ...DEFAULT_TRAITS, auditDetail: ({ fault }) => fault?.kind ?? "remove all" },
   ReadLog: { ...LARGE_READ, audit: "folded", isReplySlowToBuild: true },
+  ReadListing: { ...LARGE_READ, audit: "folded", pendingBytes: pendingBytesWithFrame },
   ReadTrace: { ...LARGE_READ, audit: "folded", isReplySlowToBuild: true },
   Measure: READ,
   BusiestClients: { ...READ, audit: "folded", isReplySlowToBuild: true },

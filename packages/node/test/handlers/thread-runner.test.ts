@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
+import { inflateRawSync } from "node:zlib";
 import { defineStateMachine } from "@quorate/client/lib";
 import {
   encodeTypedCall,
@@ -10,6 +12,7 @@ import {
   readReplyValue,
   unpackData,
 } from "@quorate/wire";
+import { hashModule } from "@quorate/wire/files";
 import { until } from "../../../testkit/src/manual-time.ts";
 import { temporaryFolder } from "../../../testkit/src/temporary-folder.ts";
 import { claimApplication } from "../../src/embedding/application-claim.ts";
@@ -139,4 +142,26 @@ test("handlers' thread: a state machine that cannot enter it is refused with the
   const path = join(temporaryFolder(t), "app.mjs");
   writeFileSync(path, `${MODULE}\nprocess.chdir(".");`);
   await assert.rejects(loadApplication(path), /handlers' thread: process.chdir/u);
+});
+
+test("handlers' thread: the module's hash is that of the files which the threads have loaded", async (t) => {
+  const { path, runner, run } = await start(t);
+  const first = createHash("sha256").update(MODULE).digest("hex").slice(0, 12);
+  writeFileSync(path, `${MODULE}\n`);
+  assert.equal(runner.moduleHash, first);
+  await run("exit");
+  await run("n");
+  assert.deepEqual(new Set(runner.moduleHash.split("+")), new Set([first, hashModule(path)]));
+});
+
+test("handlers' thread: a listing needs no module, and takes turns with a compaction", async (t) => {
+  const { path, runner } = await start(t);
+  writeFileSync(path, "broken(");
+  const job = { ...STATE, subject: "state", selector: "n", lastErrors: new Map() } as const;
+  const ends: unknown[] = [];
+  runner.list({ ...job, image: Uint8Array.of(1) }, (error) => ends.push(error instanceof Error));
+  runner.compact(STATE, (image) => ends.push(unpackData(image as Uint8Array)));
+  runner.list(job, (pages) => ends.push(String(inflateRawSync((pages as Uint8Array[])[0] ?? ""))));
+  await until("all have ended", () => ends.length === 3);
+  assert.deepEqual(ends, [true, [["n"], { n: 1 }], "1"]);
 });

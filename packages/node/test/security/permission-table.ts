@@ -56,6 +56,7 @@ export const ALLOWED: Readonly<Record<Exclude<ClientRequest["type"], Open>, read
   CloseBackup: ["backup"],
   BusiestClients: [],
   ReadLog: [],
+  ReadListing: [],
   ReadTrace: [],
   ChangeAccess: [],
   Found: [],

@@ -47,6 +47,12 @@ export const CONTROL_REQUEST_GENERATORS: {
     minIndex: drawWholeNumber(random),
     waitMs: random.pick([0, 1, 100]),
   }),
+  ReadListing: (random) => ({
+    listingId: drawHexId(random),
+    subject: random.pick(["state", "timers"] as const),
+    selector: random.pick(["", "a.b"]),
+    pageNumber: drawWholeNumber(random),
+  }),
   Measure: (random) => ({ durationMs: drawWholeNumber(random) }),
   Folders: (random) => ({
     key: Buffer.from(random.pick(["", "\0", "k", "k/"])),

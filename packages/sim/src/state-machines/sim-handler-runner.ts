@@ -6,7 +6,10 @@ import type {
   BatchResult,
   CallKind,
   HandlerRunner,
+  Listing,
+  ListingJob,
 } from "@quorate/node/internal/handlers/handler-runner";
+import { buildListing } from "@quorate/node/internal/handlers/listing";
 import { type CallReplayer, LoggedMachine } from "@quorate/node/internal/kv/logged-machine";
 import { assert } from "@quorate/node/internal/raft/index";
 import type { BootContext } from "../machine/node-settings.ts";
@@ -81,6 +84,10 @@ class SimHandlerRunner implements HandlerRunner {
       this.#boot.world.coverage.add("journalsCompacted");
       done(compactState(state));
     });
+  }
+
+  list(job: ListingJob, done: (listing: Listing) => void): void {
+    this.#after(this.#boot.random.exponential(COMPACTION_MEAN_MS), () => done(buildListing(job)));
   }
 
   close(): void {

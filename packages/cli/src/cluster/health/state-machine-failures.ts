@@ -17,10 +17,21 @@ export function stateMachineFailures(
 
 /** Trouble with timers. It blocks no restart, because a rolling restart is what repairs it. */
 export function timerWarnings(
-  report: Pick<ClusterReport, "leader">,
+  report: Pick<ClusterReport, "leader" | "nodes">,
 ): { code: "timers"; text: string; remedy: string }[] {
   const count = leaderStatus(report)?.stateMachineActivity?.postponedTimers ?? 0;
-  if (count === 0) return [];
   const text = `${count} ${count === 1 ? "timer has" : "timers have"} failed, and will run again`;
-  return [{ code: "timers", text, remedy: "quorate query --timers" }];
+  const byMissing = Map.groupBy(report.nodes, (node) =>
+    (statusOf(node)?.stateMachineActivity?.missingCommands ?? []).join(", "),
+  );
+  byMissing.delete("");
+  return [
+    ...[...byMissing].map(([names, nodes]) => ({
+      code: "timers" as const,
+      text: `timers name a command that the module of ${formatNodeNames(nodes)} lacks: ${names}`,
+      remedy:
+        "roll out a module that has it, and keep it while it is listed by quorate query --timers",
+    })),
+    ...(count === 0 ? [] : [{ code: "timers" as const, text, remedy: "quorate query --timers" }]),
+  ];
 }

@@ -1,10 +1,12 @@
 import { describeStateSize, type NodeStatus } from "@quorate/wire";
+import { hashModule } from "@quorate/wire/files";
 
 import type { Painter } from "../../output/colors.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import type { Hints } from "../../shell/hints.ts";
-import { leaderStatus } from "../health/node-health.ts";
-import type { ClusterReport } from "../health/report-types.ts";
+import { formatNodeNames } from "../health/missing-nodes.ts";
+import { leaderStatus, statusOf } from "../health/node-health.ts";
+import type { ClusterReport, NodeReport } from "../health/report-types.ts";
 
 /** Every timer is due for a moment before it runs. */
 const OVERDUE_MIN_MS = 1000;
@@ -38,7 +40,13 @@ export function reportStateMachine({ nodes, leader }: ClusterReport): StateMachi
   return { log: "moving", waitsFor };
 }
 
-export function stateMachineLines(report: ClusterReport, paint: Painter, hints: Hints): string[] {
+/** @param modulePath The file that a local cluster's nodes load. */
+export function stateMachineLines(
+  report: ClusterReport,
+  paint: Painter,
+  hints: Hints,
+  modulePath?: string,
+): string[] {
   const machine = reportStateMachine(report);
   if (machine === null) return [];
   const lines = {
@@ -52,13 +60,47 @@ export function stateMachineLines(report: ClusterReport, paint: Painter, hints: 
   return [
     lines[machine.log],
     ...(size === null ? [] : [`Its state takes ${size}.`]),
+    ...moduleLines(report, paint("warning", "!"), modulePath).map((line) => hints.rewrite(line)),
     ...activityLines(leader, paint, hints),
   ];
 }
 
+/** A rollout passes through these states, so they do not affect the cluster's health. */
+function moduleLines({ nodes }: ClusterReport, mark: string, path: string | undefined): string[] {
+  const hashOf = (node: NodeReport) => statusOf(node)?.stateMachineActivity?.moduleHash;
+  const known = nodes.filter((node) => hashOf(node) !== undefined && node.health !== "retired");
+  const groups = [...Map.groupBy(known, hashOf)].map(
+    ([hash, group]) => `${hash} on ${formatNodeNames(group)}`,
+  );
+  if (groups.length === 0) return [];
+  const lines = [
+    groups.length === 1
+      ? `Its module's hash is ${groups[0]}.`
+      : `${mark} The members run different modules: ${groups.join("; ")}.`,
+  ];
+  const fileHash = path === undefined ? undefined : hashModule(path);
+  const outdated = known.filter((node) => fileHash !== undefined && hashOf(node) !== fileHash);
+  if (outdated.length === 0) return lines;
+  const restart = `quorate restart ${outdated[0]?.id}`;
+  return [
+    ...lines,
+    `${mark} ${path} is not what ${formatNodeNames(outdated)} loaded. Restart one node at a time: ${restart}`,
+  ];
+}
+
+function countTimers(count: number): string {
+  return count === 1 ? "1 timer" : `${count} timers`;
+}
+
 function activityLines(leader: NodeStatus | null, paint: Painter, hints: Hints): string[] {
   if (leader?.stateMachineActivity === undefined) return [];
-  const { timers, postponedTimers, overdueMs, handlerFailures } = leader.stateMachineActivity;
+  const {
+    timers,
+    postponedTimers,
+    overdueMs,
+    handlerFailures,
+    timerRefusals = 0,
+  } = leader.stateMachineActivity;
   const [mark, logs] = [paint("warning", "!"), hints.rewrite(`quorate logs ${leader.nodeId}`)];
   const lines: string[] = [];
   if (timers !== null && timers > 0) {
@@ -66,12 +108,16 @@ function activityLines(leader: NodeStatus | null, paint: Painter, hints: Hints):
       (overdueMs ?? 0) < OVERDUE_MIN_MS
         ? "and none is overdue"
         : `and the oldest has been due for ${formatDuration(overdueMs ?? 0)}`;
-    lines.push(`It has ${timers} ${timers === 1 ? "timer" : "timers"}, ${overdue}.`);
+    lines.push(`It has ${countTimers(timers)}, ${overdue}.`);
   }
   if ((postponedTimers ?? 0) > 0) {
     lines.push(
       `${mark} ${postponedTimers} of them failed. See ${hints.rewrite("quorate query --timers")}`,
     );
+  }
+  if (timerRefusals > 0) {
+    const count = countTimers(timerRefusals);
+    lines.push(`A refusal has ended ${count} since ${leader.nodeId} started. See ${logs}`);
   }
   if (handlerFailures > 0) {
     const times = handlerFailures === 1 ? "once" : `${handlerFailures} times`;

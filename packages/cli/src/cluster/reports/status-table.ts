@@ -202,6 +202,9 @@ function activityFields({ stateMachineActivity: activity }: NodeStatus): JsonVal
     postponedTimers: jsonCount(activity.postponedTimers),
     overdueMs: activity.overdueMs,
     failure: activity.failure ?? null,
+    timerRefusals: jsonCount(activity.timerRefusals ?? null),
+    moduleHash: activity.moduleHash ?? null,
+    missingCommands: activity.missingCommands ?? [],
   };
 }
 

@@ -14,14 +14,52 @@ const EXAMPLES = `
 Examples:
   quorate query accounts                        after quorate up --app ledger.ts
   quorate query accounts --consistency stale    one node's copy; works without a quorum
+  quorate query --timers remind/                the timers whose ids begin with remind/
+  quorate query --state orders.lamp             a part of the state
 
 Without an answer it exits with 3, or with 8 after --wait.
+
+--timers and --state ask the leader, need the admin on a secure cluster, and run none of the
+module's code. A timer's line has its due time, id, command, argument, failures and last error.
 `;
+
+const QUERY_ONLY_FLAGS = ["consistency", "maxStaleness", "wait"];
 
 interface QueryFlags {
   readonly consistency: ReadConsistency;
   readonly maxStaleness?: number;
   readonly wait?: number;
+  readonly timers?: string;
+  readonly state?: string;
+}
+
+async function list(context: CommandContext, { timers, state = "" }: QueryFlags): Promise<void> {
+  const { printState, printTimers } = await import("../../keys/machine-listing.ts");
+  await sendRequest(context, { isWrite: false }, (client) =>
+    timers === undefined
+      ? printState(client, context.printer, state)
+      : printTimers(client, context.printer, timers),
+  );
+}
+
+function run(
+  context: CommandContext,
+  text: string | undefined,
+  json: string | undefined,
+  flags: QueryFlags,
+): Promise<void> {
+  const isListing = (flags.timers ?? flags.state) !== undefined;
+  if (isListing && text === undefined) return list(context, flags);
+  if (!isListing && text !== undefined) {
+    return query(context, joinNameAndArgument(text, json), flags);
+  }
+  throw new CommandError(
+    "usage",
+    "query needs exactly one of a query's name, --timers and --state",
+    {
+      try: ["quorate query NAME", "quorate query --timers", "quorate query --state"],
+    },
+  );
 }
 
 async function query(context: CommandContext, queryText: string, flags: QueryFlags): Promise<void> {
@@ -50,7 +88,7 @@ export function addQueryCommand({ program, runAction }: CommandLine): void {
     .command("query")
     .summary("read your own state machine")
     .description("Sends a query to the state machine that the nodes run, and prints its answer.")
-    .argument("<query>", "a typed query's name, or any bytes")
+    .argument("[query]", "a typed query's name, or any bytes")
     .argument("[argument]", ARGUMENT_HELP)
     .addOption(
       new Option("--consistency <level>", "a linearizable query sees every acknowledged command")
@@ -67,8 +105,18 @@ export function addQueryCommand({ program, runAction }: CommandLine): void {
       "if there is no answer yet, wait this long for one",
       durationArgument,
     )
+    .addOption(
+      new Option("--timers [prefix]", "list the timers in the order in which they will run")
+        .preset("")
+        .conflicts(["state", ...QUERY_ONLY_FLAGS]),
+    )
+    .addOption(
+      new Option("--state [path]", "print the state, or a part of it, as JSON")
+        .preset("")
+        .conflicts(QUERY_ONLY_FLAGS),
+    )
     .addHelpText("after", EXAMPLES)
-    .action((text: string, json: string | undefined, flags: QueryFlags) =>
-      runAction((context) => query(context, joinNameAndArgument(text, json), flags)),
+    .action((text: string | undefined, json: string | undefined, flags: QueryFlags) =>
+      runAction((context) => run(context, text, json, flags)),
     );
 }

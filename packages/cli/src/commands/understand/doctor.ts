@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { NodeStatus } from "@quorate/wire";
-import { type NodeInspector, type QuorateClient, RequestError } from "@quorate/client/lib";
+import { type QuorateClient, RequestError } from "@quorate/client/lib";
 
 import { reconnectToObservedNodes } from "../../cluster/observation/balanced-endpoint.ts";
 import { connect } from "../../connection/connect.ts";
@@ -15,6 +15,7 @@ import type { ClusterReport } from "../../cluster/health/report-types.ts";
 import { describeSecurity } from "../../cluster/health/security-report.ts";
 import { currentSecurityReport } from "../../cluster/reports/security-lines.ts";
 import { findQuorumRisks, statusesIn } from "../../cluster/health/findings.ts";
+import { measureClockOffset, nullOnRequestError } from "../../why/clocks.ts";
 import { electionsIn } from "../../why/elections.ts";
 import { checkTiming, type NodeTiming } from "../../why/timing.ts";
 import { observeTarget } from "../../target/observed-cluster.ts";
@@ -31,16 +32,7 @@ Exit code 8: a check found a problem, and printed advice.
 const MEASURE_MS = 2000;
 const PROBE_KEY = "quorate-doctor";
 const PROBE_INTERVAL_MS = 50;
-const CLOCK_READINGS = 5;
-const CLOCK_RESOLUTION_MS = 1;
 const HEADINGS = ["NODE", "SYNC p50", "SYNC max", "ROUND TRIP", "LOOP DELAY", "CLOCK"];
-
-function nullOnRequestError<T>(request: Promise<T>): Promise<T | null> {
-  return request.catch((error: unknown) => {
-    if (error instanceof RequestError) return null;
-    throw error;
-  });
-}
 
 /**
  * Triggers disk syncs to measure, by sending deletes whose condition is always false. Every node
@@ -62,25 +54,6 @@ async function triggerDiskSyncs({ printer }: CommandContext, client: QuorateClie
     }
     await sleep(PROBE_INTERVAL_MS);
   }
-}
-
-/**
- * Measures the node's clock offset. Keeps the reading with the shortest round trip, which has the
- * smallest error.
- */
-async function measureClockOffset(node: NodeInspector): Promise<NodeTiming["clock"]> {
-  let best: NodeTiming["clock"] = null;
-  for (let reading = 0; reading < CLOCK_READINGS; reading += 1) {
-    const sentMs = Date.now();
-    const reply = await nullOnRequestError(node.measure(0));
-    if (reply === null) break;
-    const halfTripMs = (Date.now() - sentMs) / 2;
-    const errorMs = halfTripMs + CLOCK_RESOLUTION_MS;
-    if (best === null || errorMs < best.errorMs) {
-      best = { aheadMs: reply.wallMs - sentMs - halfTripMs, errorMs };
-    }
-  }
-  return best;
 }
 
 async function measureNode(

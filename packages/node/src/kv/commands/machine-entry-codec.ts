@@ -1,3 +1,5 @@
+import { readCallName } from "@quorate/wire";
+import { startOfBytes } from "@quorate/wire/text";
 import type { MachineEntry } from "./kv-command.ts";
 
 /* u8 step | u48 base | u32 offset | u8 length of the label | label | body */
@@ -29,4 +31,15 @@ export function decodeMachineEntry(bytes: Uint8Array, view: DataView): MachineEn
     label: bytes.subarray(HEADER_BYTES, bodyAt),
     body: bytes.subarray(bodyAt),
   };
+}
+
+const TIMER_MARK = " (timer ";
+
+/** A client's call of this form has no valid argument, so it cannot pass for a timer and write keys. */
+export function timerLabel(name: string, detail: string): Uint8Array {
+  return startOfBytes(Buffer.from(`${name}${TIMER_MARK}${detail})`), LABEL_MAX_BYTES);
+}
+
+export function isTimerLabel(label: Uint8Array): boolean {
+  return Buffer.from(label).toString("latin1").startsWith(TIMER_MARK, readCallName(label).length);
 }

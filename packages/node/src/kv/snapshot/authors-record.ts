@@ -4,7 +4,7 @@
  * revision and time of the first command that carried a wall-clock time.
  */
 import { isAccessName } from "@quorate/wire";
-import { AUTHOR_TABLE_CAPACITY } from "../state/authors.ts";
+import { AUTHOR_TABLE_CAPACITY, TIMER_AUTHOR_NAME } from "../state/authors.ts";
 import { setSafeInteger } from "../encoding/integers.ts";
 import type { KvState } from "../state/kv-state.ts";
 import { AUTHOR_NUMBER_MAX, STAMP_TIME_MAX_MS } from "../primitives/stamp.ts";
@@ -43,7 +43,8 @@ export function readAuthors(reader: RecordReader, state: KvState): void {
   for (let left = count; left > 0; left--) {
     const [author, name] = [reader.u32(), reader.text(reader.u8())];
     const isAscending = author > state.authors.lastNumber && author <= AUTHOR_NUMBER_MAX;
-    if (!isAscending || !isAccessName(name)) throw damagedSnapshotError(malformed);
+    const isName = isAccessName(name) || name === TIMER_AUTHOR_NAME;
+    if (!isAscending || !isName) throw damagedSnapshotError(malformed);
     state.authors.add(author, name);
   }
 }

@@ -98,7 +98,7 @@ export class KvState {
   }
 
   /** Sets the author to record with a client's writes. Call it before the writes. */
-  setWriteAuthor(rights: Rights | null): void {
+  setWriteAuthor(rights: Pick<Rights, "name"> | null): void {
     if (!hasFeature(this, "stamps")) return;
     const { versions } = this;
     const author = rights === null ? NO_AUTHOR : this.authors.numberOf(rights, this.access);

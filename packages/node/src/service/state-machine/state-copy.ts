@@ -123,6 +123,7 @@ export class StateCopy {
       this.#noteLoad(null);
       this.#reportAll(result);
       if (kind === "query") return;
+      this.#noteMissing(result.missingCommands ?? []);
       for (const outcome of result.results) {
         if (outcome.length > 0) this.#journal?.skip(kind, decodeOutcome(outcome).effects);
       }
@@ -149,6 +150,17 @@ export class StateCopy {
   #reportAll({ failures, refusals = [] }: BatchResult & { kind: "ran" }): void {
     for (const failure of failures) this.#report(failure);
     for (const refusal of refusals) this.#reportRefusal(refusal);
+  }
+
+  #noteMissing(names: readonly string[]): void {
+    const { log, store } = this.#node;
+    if (store.machine === null) return;
+    const { activity } = store.machine;
+    for (const name of names.filter((one) => !activity.missingCommands.includes(one))) {
+      const text = `timers name the command ${name}, which this node's module lacks, so they fail while this node leads: keep a command while quorate query --timers lists it`;
+      log.warn({ code: "timer" }, text);
+    }
+    activity.missingCommands = names;
   }
 
   #report(failure: HandlerFailure): void {

@@ -12,3 +12,4 @@ export * from "./lab.ts";
 export * from "./leases.ts";
 export * from "./overview.ts";
 export * from "./sessions.ts";
+export * from "./state-machine.ts";
