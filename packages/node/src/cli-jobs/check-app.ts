@@ -1,6 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { ConfigError } from "../config/config-error.ts";
 import { checkApplicationModule, loadApplication } from "../embedding/application-module.ts";
+import { LoggedMachine } from "../kv/logged-machine.ts";
 
 /**
  * How long to wait after loading the module, so that errors from asynchronous work that it started
@@ -19,13 +20,15 @@ export async function checkApp(path: string, mode: string): Promise<never> {
     process.send?.({ fault: { problem, remedy: "run it with node" } });
   });
   let fault: object | null = null;
+  let command: string | undefined;
   try {
-    await (mode === "link" ? checkApplicationModule(path) : loadApplication(path));
+    const loaded = await (mode === "link" ? checkApplicationModule(path) : loadApplication(path));
+    if (loaded instanceof LoggedMachine) [command] = loaded.commandNames;
     await delay(SETTLE_MS);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     fault = { ...error.faults[0] };
   }
-  await new Promise((resolve) => process.send?.({ fault }, resolve));
+  await new Promise((resolve) => process.send?.({ fault, command }, resolve));
   process.exit(0);
 }

@@ -20,6 +20,11 @@ interface ModuleProblem {
   readonly remedy: string;
 }
 
+interface CheckResult {
+  readonly fault: ModuleProblem | null;
+  readonly command?: string;
+}
+
 export function stoppedNodeId(nodes: readonly LocalNodeReport[]): NodeId | null {
   return nodes.find(({ state }) => state === "down")?.id ?? null;
 }
@@ -52,6 +57,7 @@ export async function checkAppBeforeStopping(
  * Checks the module of `--app` in a process of its own.
  * @param runAs A node that is not running, because a module may reset files that are named after its
  * node. With null the module is not run, and only its syntax and imports are checked.
+ * @returns The name of the module's first command, if it was run and declares any.
  * @throws CommandError `usage` if the check fails. The error suggests a fix for the module first,
  * and then lists `extraRemedies`.
  */
@@ -60,20 +66,17 @@ export async function checkApp(
   runAs: NodeId | null,
   extraRemedies: string[] = [],
   why = "nothing was started, stopped or deleted",
-): Promise<void> {
-  const moduleProblem =
-    modulePath === undefined ? null : await loadModuleInChild(modulePath, runAs);
-  if (moduleProblem === null) return;
-  throw new CommandError("usage", moduleProblem.problem, {
+): Promise<string | undefined> {
+  if (modulePath === undefined) return undefined;
+  const { fault, command } = await loadModuleInChild(modulePath, runAs);
+  if (fault === null) return command;
+  throw new CommandError("usage", fault.problem, {
     why: [why],
-    try: [moduleProblem.remedy, ...extraRemedies],
+    try: [fault.remedy, ...extraRemedies],
   });
 }
 
-async function loadModuleInChild(
-  modulePath: string,
-  runAs: NodeId | null,
-): Promise<ModuleProblem | null> {
+async function loadModuleInChild(modulePath: string, runAs: NodeId | null): Promise<CheckResult> {
   /** `#cli-jobs` resolves to the program that implements the `check-app` subcommand. */
   const program = fileURLToPath(import.meta.resolve("#cli-jobs"));
   // Like each node, the check has a working directory of its own.
@@ -94,19 +97,16 @@ async function loadModuleInChild(
     });
     // The child reports its result in a message. Exit code 0 would not prove success, because the
     // module itself may call `process.exit`.
-    let moduleProblem = undefined as ModuleProblem | null | undefined;
-    child.on("message", (message: { fault?: ModuleProblem | null }) => {
-      if (message.fault !== undefined) moduleProblem = message.fault;
+    const problem = `${modulePath} exited or hung while it was loading`;
+    let result: CheckResult = { fault: { problem, remedy: "run it with node" } };
+    child.on("message", (message: Partial<CheckResult>) => {
+      if (message.fault !== undefined) result = message as CheckResult;
     });
     const kill = (): boolean => child.kill("SIGKILL");
     process.once("exit", kill);
     await once(child, "close").finally(() => process.off("exit", kill));
     if (!child.killed) throwIfInterrupted(child.signalCode);
-    if (moduleProblem !== undefined) return moduleProblem;
-    return {
-      problem: `${modulePath} exited or hung while it was loading`,
-      remedy: "run it with node",
-    };
+    return result;
   } finally {
     rmSync(cwd, { recursive: true, force: true });
   }
