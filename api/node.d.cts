@@ -1,5 +1,6 @@
 import {
   ApplicationClient,
+  ApplicationDefinition,
   ApplicationTypes,
   Credentials,
   NodeStatus,
@@ -21,6 +22,7 @@ export type {
   StreamingApplication,
   TestCluster,
   TestStateMachine,
+  TestTimer,
 };
 type AnyApplication =
   | Application
@@ -129,5 +131,21 @@ interface TestStateMachine<
 > extends ApplicationClient<Definition> {
   readonly timeMs: number;
   readonly keys: ReadonlyMap<string, string>;
+  readonly state: Definition extends ApplicationDefinition<
+    infer State,
+    infer _Commands,
+    infer _Queries
+  >
+    ? State
+    : unknown;
+  readonly timers: readonly TestTimer[];
+  upgrade<Next extends ApplicationTypes>(next: Next): TestStateMachine<Next>;
   advance(durationMs: number): void;
+}
+interface TestTimer {
+  readonly id: string;
+  readonly atMs: number;
+  readonly command: string;
+  readonly argument: unknown;
+  readonly failures: number;
 }

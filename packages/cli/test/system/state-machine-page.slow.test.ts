@@ -66,9 +66,10 @@ test(`${PAGE}: the example commands print the documented output`, async (t) => {
   assert.match(await quorate.succeed("query", "accounts", "-o", "json"), /"balance": 80/u);
 });
 
-test("up --secure --app: the 'user add' command that 'up' suggests creates a user who can run 'apply' and 'query'", async (t) => {
+test("up --secure --app: suggests one of the module's commands, and a user who can run 'apply' and 'query'", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 1);
-  await quorate.up("-n", "1", "--secure", "--app", LEDGER);
+  const started = await quorate.up("-n", "1", "--secure", "--app", LEDGER);
+  assert.match(started, /^Next:\n +quorate apply open$/mu);
   const [hint = ""] = /user add .* --out/u.exec(await quorate.succeed("up")) ?? [];
   const file = join(quorate.stateHome, "app.creds");
   await quorate.succeed(...hint.split(" "), file);
@@ -78,7 +79,8 @@ test("up --secure --app: the 'user add' command that 'up' suggests creates a use
 
 test(`${PAGE}: the example tests pass`, async (t) => {
   // The next test has the two in the middle.
-  const [ledger = "", _seats, _readers, migration = "", ...others] = programsOf(PAGE);
+  const [ledger = "", _seats, _readers, repeating = "", migration = "", ...others] =
+    programsOf(PAGE);
   assert.equal(
     ledger.trim(),
     readFileSync(LEDGER, "utf8")
@@ -86,7 +88,9 @@ test(`${PAGE}: the example tests pass`, async (t) => {
       .trim(),
   );
   assert.deepEqual(others, [], "a new example needs a test");
-  assert.deepEqual(await runApplication(t, migration, 0), [0, "", ""]);
+  assert.deepEqual(await runApplication(t, repeating, 0), [0, "", ""]);
+  const rehearsal = migration.replace('"./docs/examples/ledger.ts"', JSON.stringify(LEDGER));
+  assert.deepEqual(await runApplication(t, rehearsal, 0), [0, "", ""]);
 });
 
 test(`${PAGE}: a hold expires`, async (t) => {
@@ -106,7 +110,7 @@ test("on a secure cluster, a user's command writes keys, and status and the metr
   const quorate = await LocalQuorate.prepare(t, 2);
   const app = join(packageFolder(t), "app.mjs");
   const source = `import { defineStateMachine } from "quorate/client";
-    export default defineStateMachine({}, { keyPrefixes: ["a/"] })
+    export default defineStateMachine({ note: "\\u009B" }, { keyPrefixes: ["a/"] })
       .command("bug", (state) => state.missing.field)
       .command("bug2", (state) => state.missing.field)
       .command("ring", (_, __, { put }) => put("a/rung", ""))
@@ -128,6 +132,25 @@ test("on a secure cluster, a user's command writes keys, and status and the metr
   const logs = await quorate.succeed("logs", "n1");
   assert.match(logs, /timer .?"bad.?" is postponed/u);
   assert.match(logs, /timer .?"worse.?" is postponed/u);
+  assert.match(logs, /^ +at .*app\.mjs:\d+/mu);
+  assert.match(await quorate.succeed("history", "a/rung"), /\t\(timer\)\t/u);
+  assert.match(
+    await quorate.succeed("query", "--timers", "w"),
+    /^20\S+\tworse\tbug2\t-\t\d+\tTypeError: .*'field'\)\n?$/u,
+  );
+  const timer = JSON.parse(await quorate.succeed("query", "--timers", "b", "-o", "json")) as object;
+  assert.partialDeepStrictEqual(timer, {
+    kind: "Timer",
+    id: "bad",
+    command: "bug",
+    argument: null,
+  });
+  const state = await quorate.succeed("query", "--state", "", "-o", "json");
+  assert.doesNotMatch(state, /\u009B/u);
+  assert.partialDeepStrictEqual(JSON.parse(state), { path: "", state: { note: "\u009B" } });
+  assert.match((await quorate.fail(3, "query", "--state", "nope")).stderr, /it has note/u);
+  await quorate.fail(2, "query", "note", "--state");
+  await quorate.fail(10, "query", "--state", "--credentials", file);
   const metrics = await (await fetch(`http://127.0.0.1:${httpPort}/metrics`)).text();
   assert.match(metrics, /^quorate_requests_total\{type="Apply",code="handlerFailed"\} 1$/mu);
   assert.match(metrics, /^quorate_timers_postponed 2$/mu);

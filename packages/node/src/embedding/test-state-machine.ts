@@ -1,12 +1,19 @@
-import type { ApplicationClient, ApplicationTypes } from "@quorate/client/lib";
+import type {
+  ApplicationClient,
+  ApplicationDefinition,
+  ApplicationTypes,
+} from "@quorate/client/lib";
 import {
   LIMITS,
   packData,
+  readCallInput,
+  readCallName,
+  setOwn,
   type StateMachineCode,
   stateMachineCodeOf,
   unpackData,
 } from "@quorate/wire";
-import { NO_EFFECTS } from "../handlers/effects.ts";
+import { type LeanRoot, NO_EFFECTS, type Root } from "../handlers/effects.ts";
 import { HandlerHost } from "../handlers/handler-host.ts";
 import type {
   BatchResult,
@@ -16,6 +23,17 @@ import type {
 } from "../handlers/handler-runner.ts";
 import { decodeKeyWrites } from "../handlers/key-writes.ts";
 import { decodeOutcome } from "../handlers/outcome.ts";
+import { listTimers } from "../handlers/stored-timers.ts";
+
+/** A timer that is set in a {@link TestStateMachine}. */
+export interface TestTimer {
+  readonly id: string;
+  readonly atMs: number;
+  readonly command: string;
+  readonly argument: unknown;
+  /** How often it has failed, and been postponed. */
+  readonly failures: number;
+}
 
 /** A state machine that runs in this process, without a cluster. */
 export interface TestStateMachine<
@@ -25,6 +43,22 @@ export interface TestStateMachine<
   readonly timeMs: number;
   /** The keys that the commands have written and not deleted, with their values, as UTF-8. */
   readonly keys: ReadonlyMap<string, string>;
+  /** A copy of the state, as the next handler would get it. */
+  readonly state: Definition extends ApplicationDefinition<
+    infer State,
+    infer _Commands,
+    infer _Queries
+  >
+    ? State
+    : unknown;
+  /** The timers that are set, in the order in which they will run. */
+  readonly timers: readonly TestTimer[];
+  /**
+   * Rehearses a release: returns a machine that runs `next` on a copy of this one's state, keys,
+   * timers and time. This one is unchanged.
+   * @throws Error if a timer names a command that `next` lacks.
+   */
+  upgrade<Next extends ApplicationTypes>(next: Next): TestStateMachine<Next>;
   /**
    * Moves the clock, and on the way runs each timer at its own time.
    * @throws Error if a timer's command fails other than by a refusal, or if timers never let time pass.
@@ -45,18 +79,27 @@ export function testStateMachine<Definition extends ApplicationTypes>(
   definition: Definition,
   options: { readonly timeMs?: number | undefined } = {},
 ): TestStateMachine<Definition> {
-  const create: unknown = definition;
-  const code = typeof create === "function" ? stateMachineCodeOf(create()) : null;
-  if (code?.createClient === undefined) {
-    throw new TypeError(
-      "testStateMachine needs the result of defineStateMachine, from the same version of Quorate",
-    );
-  }
+  const code = codeOf("testStateMachine", definition);
   if (typeof options !== "object" || Object.keys(options).some((name) => name !== "timeMs")) {
     throw new TypeError("the only option of testStateMachine is { timeMs }");
   }
-  const engine = new TestEngine(code, checkMs("timeMs", options.timeMs ?? Date.now()));
-  const client = code.createClient({
+  const state = unpackData(code.initialState) as object;
+  const timeMs = checkMs("timeMs", options.timeMs ?? Date.now());
+  return machineOf(new TestEngine(code, packData([Object.keys(state), state]), timeMs));
+}
+
+function codeOf(caller: string, definition: unknown): StateMachineCode {
+  const code = typeof definition === "function" ? stateMachineCodeOf(definition()) : null;
+  if (code?.createClient !== undefined) return code;
+  throw new TypeError(
+    `${caller} needs the result of defineStateMachine, from the same version of Quorate`,
+  );
+}
+
+function machineOf<Definition extends ApplicationTypes>(
+  engine: TestEngine,
+): TestStateMachine<Definition> {
+  const client = engine.code.createClient?.({
     apply: (call) => Promise.resolve(engine.apply(call)),
     query: (call) => Promise.resolve(engine.query(call)),
   }) as ApplicationClient;
@@ -72,7 +115,14 @@ export function testStateMachine<Definition extends ApplicationTypes>(
     apply: (name, ...rest) => withHandlerStack(client.apply(name, ...rest)),
     query: (name, ...rest) => withHandlerStack(client.query(name, ...rest)),
     advance: (durationMs) => engine.advance(checkMs("advance", durationMs)),
+    upgrade: (next) => machineOf(engine.upgrade(codeOf("upgrade", next))),
     keys: engine.keys,
+    get state() {
+      return engine.state;
+    },
+    get timers() {
+      return engine.timers;
+    },
     get timeMs() {
       return engine.timeMs;
     },
@@ -88,23 +138,56 @@ function checkMs(name: string, value: number): number {
 /** Stands for a leader that commits every command at once, so one copy of the state serves queries too. */
 class TestEngine {
   readonly keys = new Map<string, string>();
+  readonly code: StateMachineCode;
   timeMs: number;
   readonly #host: HandlerHost;
-  #image: Uint8Array | null;
   #index = 0;
   #nextTimer: NextTimer | undefined;
   #timerCount = 0;
   #failure: HandlerFailure | undefined;
 
-  constructor(code: StateMachineCode, timeMs: number) {
-    const state = unpackData(code.initialState) as object;
-    this.#host = new HandlerHost(code);
-    this.#image = packData([Object.keys(state), state]);
+  constructor(code: StateMachineCode, image: Uint8Array, timeMs: number) {
+    this.code = code;
     this.timeMs = timeMs;
+    this.#host = new HandlerHost(code);
+    this.#run([], null, image);
+  }
+
+  get state(): unknown {
+    const [fields, state] = unpackData(this.#image) as Root;
+    // A node adds a version's new fields to the stored state only with its first command.
+    for (const [field, value] of Object.entries(unpackData(this.code.initialState) as object)) {
+      if (!fields.includes(field) && !Object.hasOwn(state, field)) setOwn(state, field, value);
+    }
+    return state;
+  }
+
+  get timers(): TestTimer[] {
+    return Array.from(listTimers(this.#host.draft as LeanRoot), ({ id, atMs, call, failures }) => {
+      const command = readCallName(call);
+      return { id, atMs, command, argument: readCallInput(call, command), failures };
+    });
+  }
+
+  get #image(): Uint8Array {
+    return packData(this.#host.draft, { isChecked: true });
+  }
+
+  upgrade(code: StateMachineCode): TestEngine {
+    const orphan = this.timers.find(({ command }) => code.commandNames?.has(command) === false);
+    if (orphan !== undefined) {
+      throw new Error(
+        `the timer ${JSON.stringify(orphan.id)} names the command ${orphan.command}, which the new version lacks: keep a command while timers name it`,
+      );
+    }
+    const next = new TestEngine(code, this.#image, this.timeMs);
+    next.#index = this.#index;
+    for (const [key, value] of this.keys) next.keys.set(key, value);
+    return next;
   }
 
   apply(call: Uint8Array, timer?: NextTimer): Uint8Array {
-    const outcome = this.#run(call, {
+    const outcome = this.#run([call], {
       index: ++this.#index,
       timeMs: this.timeMs,
       outcomeMaxBytes: LIMITS.commandEffectsBytes.value,
@@ -121,7 +204,7 @@ class TestEngine {
   }
 
   query(call: Uint8Array): Uint8Array | null {
-    const reply = this.#run(call, null);
+    const reply = this.#run([call], null);
     return reply.length === 0 ? null : reply;
   }
 
@@ -152,18 +235,21 @@ class TestEngine {
     return failure;
   }
 
-  #run(call: Uint8Array, commands: CommandTerms | null): Uint8Array {
+  #run(
+    calls: Uint8Array[],
+    commands: CommandTerms | null,
+    image: Uint8Array | null = null,
+  ): Uint8Array {
     const { results, failures, timers } = this.#host.run({
       kind: "command",
-      image: this.#image,
+      image,
       effects: NO_EFFECTS,
-      calls: [call],
+      calls,
       timeoutMs: Infinity,
       // No timer is due by then, so only the next one is listed.
       timersAtMs: -1,
       ...(commands !== null && { commands }),
     }) as BatchResult & { kind: "ran" };
-    this.#image = null;
     [this.#nextTimer, this.#timerCount, this.#failure] = [
       timers?.next[0],
       timers?.count ?? 0,

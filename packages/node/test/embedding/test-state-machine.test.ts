@@ -1,6 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { defineStateMachine, type HandlerContext, RefusalError } from "@quorate/client/lib";
+import {
+  type ApplicationTypes,
+  defineStateMachine,
+  type HandlerContext,
+  RefusalError,
+} from "@quorate/client/lib";
 import { z } from "zod";
 import { testStateMachine } from "../../src/embedding/old-node.ts";
 
@@ -92,4 +97,49 @@ test("slips that would pass silently are refused: options of delete, other optio
   for (const options of [0, { time: 0 }]) {
     assert.throws(() => testStateMachine(sloppy, options as never), /only option/u);
   }
+});
+
+test("testStateMachine: upgrade runs a new version on a copy of the state, keys, timers and time", async () => {
+  const old = testStateMachine(clock, { timeMs: 1000 });
+  await old.apply("tick", 500);
+  const lastIndex = await old.apply("index");
+  const next = old.upgrade(
+    defineStateMachine({ ticks: [-1], version: 2 })
+      .command("tick", z.number(), ({ ticks }, everyMs) => ticks.push(-everyMs))
+      .command("index", indexOf),
+  );
+  const timer = { id: "tick", atMs: 1500, command: "tick", argument: 500, failures: 0 };
+  assert.deepEqual([next.timers, next.keys.get("clock/last")], [[timer], "1000"]);
+  assert.deepEqual(next.state, { ticks: [1000], last: { atMs: 0 }, version: 2 });
+  next.state.ticks.pop();
+  next.advance(500);
+  assert.deepEqual([next.state.ticks, next.timers], [[1000, -500], []]);
+  assert.ok((await next.apply("index")) > lastIndex);
+  assert.deepEqual([old.state.ticks, old.timers, old.timeMs], [[1000], [timer], 1000]);
+  const forgetful = defineStateMachine({});
+  assert.throws(() => old.upgrade(forgetful), /timer "tick" names the command tick/u);
+  assert.equal(next.upgrade(forgetful).upgrade(clock).state.ticks.length, 2);
+});
+
+test("docs/examples/jobs.ts: a claim times out, retries back off, and the fifth failure is a dead letter", async () => {
+  const url = new URL("../../../../docs/examples/jobs.ts", import.meta.url);
+  const outbox = testStateMachine(
+    ((await import(url.href)) as { default: ApplicationTypes }).default,
+  );
+  await outbox.apply("add", "mail");
+  const { id } = (await outbox.apply("take", "ann")) as { id: string };
+  outbox.advance(30_000);
+  assert.equal(await outbox.apply("finish", "ann"), false);
+  for (const [at, pauseMs] of [1000, 2000, 4000, 8000].entries()) {
+    outbox.advance(pauseMs - 1);
+    assert.equal(await outbox.apply("take", "bob"), undefined);
+    outbox.advance(1);
+    assert.deepEqual(await outbox.apply("take", "bob"), { id, body: "mail", failures: at + 1 });
+    await outbox.apply("fail", { worker: "bob", error: "503" });
+  }
+  assert.deepEqual([...outbox.keys], [[`dead/${id}`, '{"body":"mail","error":"503"}']]);
+  await outbox.apply("add", "call");
+  await outbox.apply("take", "ann");
+  await outbox.apply("finish", "ann");
+  assert.deepEqual([outbox.state, outbox.timers], [{ waiting: [], taken: new Map() }, []]);
 });
