@@ -181,7 +181,8 @@ function linkDependencies(packageFolder: string): void {
 
 function findInstalledDependency(name: string): string {
   const roots = [...PACKAGES.map((one) => join(REPOSITORY, "packages", one)), REPOSITORY];
-  const found = roots
+  // pnpm keeps indirect dependencies here, and a release may have used one of them directly.
+  const found = [...roots, join(REPOSITORY, "node_modules", ".pnpm")]
     .map((packageFolder) => join(packageFolder, "node_modules", name))
     .find(existsSync);
   if (found === undefined) throw new Error(`a release needs ${name}, which is not there`);

@@ -142,7 +142,7 @@ class RevertRun {
     let previewRevision = Infinity;
     let deleted: string[] = [];
     const result = await resultOrError(
-      space.revert(isWithin ? ALL_KEYS : { prefix }, {
+      space.revert(isWithin || prefix === "" ? ALL_KEYS : { prefix }, {
         toRevision,
         signal: abort.signal,
         onProgress: interfere,

@@ -71,6 +71,7 @@ for (const via of ["the leader", "a follower"]) {
     await scene.runFor(15_000);
     assert.equal(cluster.leader, leader);
     assert.ok((await scene.until(client.list("key"))).revision > 300);
-    assert.equal((await scene.until(client.moveLeader(follower.id))).leaderId, follower.id);
+    // Either follower may get less of the line and fall behind, and is then refused as a target.
+    assert.notEqual((await scene.until(client.moveLeader())).leaderId, leader?.id);
   });
 }
