@@ -4,7 +4,7 @@ import type { ClientReply, ClientRequest, LeaseId, Operation } from "@quorate/wi
 import { QuorateClient } from "@quorate/client/lib";
 import { eventually } from "@quorate/testkit/eventually";
 import type { Application } from "../../src/kv/application.ts";
-import { NEWEST_LEVEL } from "../../src/kv/primitives/features.ts";
+import { formatNumberOfLevel, NEWEST_LEVEL } from "../../src/kv/primitives/features.ts";
 import { type QuorateServer, startServer } from "../../src/server/server.ts";
 import { localConfigs } from "../server/local-servers.ts";
 import { RawClient, type Unnumbered } from "../server/raw-client.ts";
@@ -59,7 +59,8 @@ export class LimitsNode {
     });
     await eventually("the newest level of the store", async () => {
       const entries = await node.client.inspect(node.address).log(10);
-      const upgrade = entries.find(({ text }) => text.includes(`level ${NEWEST_LEVEL}`));
+      const format = `format ${formatNumberOfLevel(NEWEST_LEVEL)}`;
+      const upgrade = entries.find(({ text }) => text.includes(format));
       return upgrade !== undefined && upgrade.index <= server.status().lastApplied ? true : null;
     });
     return node;
