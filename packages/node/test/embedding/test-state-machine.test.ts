@@ -9,6 +9,8 @@ import {
 import { z } from "zod";
 import { testStateMachine } from "../../src/embedding/old-node.ts";
 
+const REPOSITORY_URL = new URL("../../../../", import.meta.url);
+
 const indexOf = (_state: object, _input: undefined, { index }: HandlerContext): number => index;
 
 const clock = defineStateMachine(
@@ -122,7 +124,7 @@ test("testStateMachine: upgrade runs a new version on a copy of the state, keys,
 });
 
 test("docs/examples/jobs.ts: a claim times out, retries back off, and the fifth failure is a dead letter", async () => {
-  const url = new URL("../../../../docs/examples/jobs.ts", import.meta.url);
+  const url = new URL("docs/examples/jobs.ts", REPOSITORY_URL);
   const outbox = testStateMachine(
     ((await import(url.href)) as { default: ApplicationTypes }).default,
   );
