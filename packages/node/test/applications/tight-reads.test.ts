@@ -27,8 +27,8 @@ async function behindBalancer(scene: Scene) {
     balancer: () => (balancer.connections++ === 0 ? follower : leader).host,
   });
   await scene.until(program.client.put("key", "value"));
-  /** Repeats `read` for 5 s, and returns whether its last result was a success. */
-  const repeat = async (read: Read): Promise<boolean> => {
+  /** Repeats `read`, and returns whether its last result was a success. */
+  const repeat = async (read: Read, forMs = 5000): Promise<boolean> => {
     let hasSucceeded = false;
     program.run(async () => {
       for (;;) {
@@ -36,7 +36,7 @@ async function behindBalancer(scene: Scene) {
         await program.sleep(100);
       }
     });
-    await scene.runFor(5000);
+    await scene.runFor(forMs);
     return hasSucceeded;
   };
   return { cluster, follower, balancer, program, repeat };
@@ -95,8 +95,8 @@ for (const [hasWatch, maxStalenessMs] of [
     await scene.runFor(500);
     scene.partition(follower.host, cluster.hosts);
     await scene.runFor(600);
-    assert.ok(
-      await repeat((client) => client.get("key", { consistency: "stale", maxStalenessMs })),
-    );
+    // The watch keeps the connection until it fails too, which takes about 5 s.
+    const read: Read = (client) => client.get("key", { consistency: "stale", maxStalenessMs });
+    assert.ok(await repeat(read, 6000));
   });
 }

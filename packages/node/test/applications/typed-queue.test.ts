@@ -74,7 +74,7 @@ test("job queue state machine: a refused or invalid call fails without affecting
     [
       "apply add { job: 7 } applied",
       "apply add { job: 7 } refused",
-      "apply add { job: '8' } refused",
+      "apply add { job: '8' } failed",
     ],
   );
 });
