@@ -71,7 +71,8 @@ function displaces([name, value]: readonly [string, string], rival: string): boo
  */
 export function refuseUnknownVariables(names: readonly string[], place: string): void {
   const unknown = names.find(
-    (name) => /^archiver?_/iu.test(name) && !KNOWN_VARIABLES.includes(name),
+    (name) =>
+      /^(?:quorate_)?(?:archiver?_|retention)/iu.test(name) && !KNOWN_VARIABLES.includes(name),
   );
   if (unknown === undefined) return;
   throw new CommandError("usage", `${unknown} in ${place} is not a variable of the archiver`, {

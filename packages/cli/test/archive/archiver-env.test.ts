@@ -92,11 +92,12 @@ test("archiver.env: what it sets is neither beaten by the shell's synonyms, nor 
 });
 
 test("archiver.env: an unknown name of the archiver stops it, but not a restore", async (t) => {
-  for (const name of ["ARCHIVE_RETENTION_DAYS", "ARCHIVER_RETENTION", "archive_retention"]) {
+  const slips = ["ARCHIVE_RETENTION_DAYS", "ARCHIVER_RETENTION", "archive_retention"];
+  for (const name of [...slips, "RETENTION", "QUORATE_ARCHIVE_RETENTION"]) {
     const path = fileWith(t, `ARCHIVE_TARGET=s3://b/kv\n${name}=90d\n`);
     assert.throws(() => loadArchiverEnv(path, {}), { message: new RegExp(`^${name} in `, "u") });
     assert.equal(await findArchive(path, {}), "s3://b/kv");
   }
-  const known = "ARCHIVE_TARGET=/a\nARCHIVE_RETENTION=1d\nARCHIVE_SSE=AES256\nARCHIVED=1\n";
+  const known = "ARCHIVE_TARGET=/a\nARCHIVE_RETENTION=1d\nARCHIVE_SSE=AES256\nLOG_RETENTION=1\n";
   assert.equal(loadArchiverEnv(fileWith(t, known), {}), "/a");
 });

@@ -58,7 +58,7 @@ const PUT_REPLY: WireMessage = {
 
 const MALFORMED = [
   { frame: frameOf([0x93, 0x21, 7, 1]), requestId: 7, message: /Put\.key is not binary/u },
-  { frame: frameOf([0x92, 0x7e, 7]), requestId: 7, message: /unknown message type/u },
+  { frame: frameOf([0x92, 0xcc, 0xfe, 7]), requestId: 7, message: /unknown message type/u },
   { frame: frameOf([0x94, 0x21, 7]), requestId: 7, message: /end inside a value/u },
   { frame: frameOf([0x92, 0x23, 7, 0]), requestId: 7, message: /1 bytes follow/u },
   {
