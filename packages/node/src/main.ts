@@ -30,6 +30,19 @@ import { NoNameYetError, withNodeNameAndAddresses } from "./server/own-name.ts";
 import { type QuorateServer, startServer } from "./server/server.ts";
 import { isOutOfSpace, StorageError } from "./storage/index.ts";
 
+/**
+ * With V8's defaults, a node that serves a few requests a second interprets its code for minutes.
+ * These compile a function after its first call, and optimize it after 20 instead of 400.
+ */
+const EARLY_COMPILATION_FLAGS = [
+  "--invocation-count-for-feedback-allocation=1",
+  "--no-baseline-batch-compilation",
+  "--invocation-count-for-maglev=20",
+  "--minimum-invocations-after-ic-update=20",
+];
+/** A later Node.js may lack one of those flags, and V8 would then print an error. */
+const EARLY_COMPILATION_NODEJS_MAX = 26;
+
 const commandLine = readArguments(process.argv.slice(2));
 if (commandLine?.kind === "help") {
   process.stdout.write(`${helpText()}\n${manualLine(import.meta.dirname)}`);
@@ -176,6 +189,10 @@ async function serve(
     // runs without delay. V8 normally discards bytecode that has not run for a while. This flag
     // prevents that.
     setFlagsFromString("--no-flush-bytecode");
+    // Not sooner, because compiling the code that runs only once would delay the start.
+    if (Number.parseInt(process.versions.node) <= EARLY_COMPILATION_NODEJS_MAX) {
+      setFlagsFromString(EARLY_COMPILATION_FLAGS.join(" "));
+    }
     signals.setServer(server);
     const { listenAddress: address, bootId } = server;
     const readyLogFields = { pid: process.pid, address, bootId, clusterId: config.clusterId };

@@ -27,6 +27,16 @@ const HOOK = `
     console.log(JSON.stringify({ msg: "code", before, after }));
   });`;
 
+/** On a signal, prints whether a new function runs as machine code within four calls. */
+const TIER_HOOK = `
+  import { setFlagsFromString } from "node:v8";
+  process.on("SIGWINCH", () => {
+    setFlagsFromString("--allow-natives-syntax");
+    const probe = new Function("return %ActiveTierIsSparkplug(arguments.callee)");
+    const isCompiled = [1, 2, 3, 4].map(probe).includes(true);
+    console.log(JSON.stringify({ msg: "tier", isCompiled }));
+  });`;
+
 test("the daemon compiles its code eagerly and keeps the bytecode, so an election needs no compilation", async (t) => {
   const hook = join(temporaryFolder(t), "tell-code.mjs");
   writeFileSync(hook, HOOK);
@@ -55,4 +65,18 @@ test("the daemon compiles its code eagerly and keeps the bytecode, so an electio
     assert.ok(before > 1.3 * withoutStarter.before);
     assert.ok(after > 0.95 * before);
   }
+});
+
+test("a ready daemon compiles a function to machine code after a few calls, and V8 knows all its flags", async (t) => {
+  const hook = join(temporaryFolder(t), "tell-tier.mjs");
+  writeFileSync(hook, TIER_HOOK);
+  const cluster = await Daemons.start(t, {
+    environment: () => ({ NODE_OPTIONS: `--import ${hook}` }),
+  });
+  const daemon = await cluster.waitForLeader();
+  await daemon.waitForLog(({ msg }) => msg === "ready");
+  daemon.signal("SIGWINCH");
+  const { isCompiled } = await daemon.waitForLog(({ msg }) => msg === "tier");
+  assert.equal(isCompiled, true, "a newer Node.js needs a higher EARLY_COMPILATION_NODEJS_MAX");
+  assert.doesNotMatch(daemon.output, /unrecognized flag|illegal value/);
 });
