@@ -2,10 +2,8 @@ import { test } from "node:test";
 import { SIMULATED_COPY_MUTANTS } from "../../mutants/catalogue/copies.ts";
 import { firstBrokenSeed } from "./mutant-runs.ts";
 
-const SEEDS_OF_NPM_TEST = 20;
-
 for (const mutant of SIMULATED_COPY_MUTANTS) {
   test(`simulations with copied disks catch the mutant ${mutant.name}`, async (t) => {
-    await firstBrokenSeed(t, mutant, "copies", { expected: /./u, runsMax: SEEDS_OF_NPM_TEST });
+    await firstBrokenSeed(t, mutant, "copies", /./u);
   });
 }
