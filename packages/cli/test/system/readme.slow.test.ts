@@ -50,5 +50,6 @@ test("README: the state machine example prints the results shown, before and aft
     const { code, stdout, stderr } = await shell.run(command.replace(/ --base-port \d+/u, ""));
     assert.equal(code, 0, `${command}\n${stdout}${stderr}`);
     if (/quorate (?:apply|query)/u.test(command)) assert.equal(stdout, printed, command);
+    if (command.includes("--app")) assert.match(stdout + stderr, /Next:\n.* apply take(?! JSON)/u);
   }
 });

@@ -69,7 +69,7 @@ test(`${PAGE}: the example commands print the documented output`, async (t) => {
 test("up --secure --app: suggests one of the module's commands, and a user who can run 'apply' and 'query'", async (t) => {
   const quorate = await LocalQuorate.prepare(t, 1);
   const started = await quorate.up("-n", "1", "--secure", "--app", LEDGER);
-  assert.match(started, /^Next:\n +(?:npx )?quorate apply open$/mu);
+  assert.match(started, /^Next:\n +(?:npx )?quorate apply open JSON$/mu);
   const [hint = ""] = /user add .* --out/u.exec(await quorate.succeed("up")) ?? [];
   const file = join(quorate.stateHome, "app.creds");
   await quorate.succeed(...hint.split(" "), file);

@@ -60,8 +60,12 @@ export class LoggedMachine implements StreamingApplication, QueryHandler {
     return this.#version;
   }
 
-  get commandNames(): readonly string[] {
-    return [...(stateMachineCodeOf(this.#replayer)?.commandNames ?? [])];
+  /** The module's first command as one types it, with a placeholder if it needs an argument. */
+  get firstCommand(): string | undefined {
+    const code = stateMachineCodeOf(this.#replayer);
+    const [name] = code?.commandNames ?? [];
+    if (name === undefined) return undefined;
+    return code?.run("command", Buffer.from(name), () => null) === null ? name : `${name} JSON`;
   }
 
   /** Whether the state is the result of logged calls, and so depends on the module's code. */

@@ -57,7 +57,7 @@ export async function checkAppBeforeStopping(
  * Checks the module of `--app` in a process of its own.
  * @param runAs A node that is not running, because a module may reset files that are named after its
  * node. With null the module is not run, and only its syntax and imports are checked.
- * @returns The name of the module's first command, if it was run and declares any.
+ * @returns The module's first command as one types it, if it was run and declares any.
  * @throws CommandError `usage` if the check fails. The error suggests a fix for the module first,
  * and then lists `extraRemedies`.
  */
