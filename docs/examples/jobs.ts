@@ -10,8 +10,11 @@ import { z } from "zod";
 const CLAIM_MS = 30_000;
 const ATTEMPTS_MAX = 5;
 
-const Job = z.object({ id: z.string(), body: z.string(), failures: z.int32() });
-const Failure = z.object({ worker: z.string(), error: z.string() });
+// The dead letter must fit into what one command may write, or its job could never end.
+const Body = z.string().max(100_000);
+const ErrorText = z.string().transform((text) => text.slice(0, 1000));
+const Job = z.object({ id: z.string(), body: Body, failures: z.int32() });
+const Failure = z.object({ worker: z.string(), error: ErrorText });
 type Job = z.infer<typeof Job>;
 
 const initial = { waiting: [] as Job[], taken: new Map<string, Job>() };
@@ -20,7 +23,7 @@ const DRAINS = { allowWhenFull: true };
 
 // oxlint-disable-next-line import/no-default-export -- The daemon runs the default export.
 export default defineStateMachine(initial, { keyPrefixes: ["dead/"] })
-  .command("add", z.string(), ({ waiting }, body) =>
+  .command("add", Body, ({ waiting }, body) =>
     waiting.push({ id: randomUUID(), body, failures: 0 }),
   )
   .command(

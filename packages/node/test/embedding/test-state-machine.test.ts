@@ -144,4 +144,13 @@ test("docs/examples/jobs.ts: a claim times out, retries back off, and the fifth 
   await outbox.apply("take", "ann");
   await outbox.apply("finish", "ann");
   assert.deepEqual([outbox.state, outbox.timers], [{ waiting: [], taken: new Map() }, []]);
+  // JSON takes six bytes for each of these characters.
+  await assert.rejects(outbox.apply("add", "\0".repeat(200_000)), { reason: "invalidCall" });
+  await outbox.apply("add", "\0".repeat(100_000));
+  for (let attempt = 0; attempt < 5; attempt++) {
+    await outbox.apply("take", "ann");
+    await outbox.apply("fail", { worker: "ann", error: "\0".repeat(200_000) });
+    outbox.advance(8000);
+  }
+  assert.deepEqual([outbox.keys.size, outbox.timers], [2, []]);
 });
