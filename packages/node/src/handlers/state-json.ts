@@ -21,14 +21,15 @@ interface Open {
  * @returns The part, or else a sentence that says where the path ends.
  */
 export function findPart(state: unknown, path: string): { readonly part: unknown } | string {
+  const dotted = path === "" ? "" : `${path}.`;
   let part = state;
-  for (let at = 0; at < path.length;) {
+  for (let at = 0; at < dotted.length;) {
     const keys: string[] = [];
     let found: [key: string, value: unknown] | undefined;
     for (const [key, value] of isContainer(part) ? entriesOf(part) : []) {
       const text = String(key);
       if (keys.length <= SUGGESTED_KEYS_MAX) keys.push(clip(text));
-      const fits = path.startsWith(text, at) && (path[at + text.length] ?? ".") === ".";
+      const fits = dotted.startsWith(`${text}.`, at);
       if (fits && text.length > (found?.[0].length ?? -1)) found = [text, value];
     }
     if (found === undefined) {

@@ -47,6 +47,8 @@ test("a path passes through arrays, numbers and keys with dots, or says where it
   const state = { users, digits: [0, 1, 2, 3, 4, 5, 6] };
   assert.equal(jsonOf(state, "users.ann@example.com.carts.0.7"), null);
   assert.deepEqual(jsonOf(state, "users.ann@example"), { carts: [] });
+  assert.equal(jsonOf({ users: new Map([["", 1]]) }, "users."), 1);
+  assert.match(list(state, "users.") as string, /^the state has no users\.: users has ann/);
   assert.equal(list(state, "user"), "the state has no user: it has users, digits");
   assert.equal(list(state, "digits.9"), "the state has no digits.9: digits has 0, 1, 2, 3, 4, …");
   assert.equal(list(state, "digits.1.x"), "the state has no digits.1.x: digits.1 has no keys");
