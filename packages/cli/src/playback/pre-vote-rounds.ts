@@ -7,7 +7,7 @@ import { isTransition } from "./trace-event.ts";
 /**
  * One node's pre-vote requests and their replies. Playback explains recorded Raft events to the
  * user step by step, with a sentence for each step. This file merges the steps of a pre-vote
- * round into two: its requests, and its replies.
+ * round into two: its requests, and its replies with their outcome.
  */
 interface PreVoteRound {
   /** The step in which the round begins, with the sentence that introduces it. */
@@ -75,7 +75,7 @@ export function mergePreVoteSteps(
 
 /**
  * Adds `eventStep` to its round if the step is a pre-vote reply, or shows the pre-candidate
- * becoming a follower again. Returns false if `eventStep` must still be shown as a separate step.
+ * becoming a follower or a candidate. Returns false if `eventStep` must still be shown as a separate step.
  */
 function addToRound(
   roundByCandidate: ReadonlyMap<NodeId, PreVoteRound>,
@@ -85,7 +85,8 @@ function addToRound(
   const delivery = toDelivery(eventStep.orderedEvent);
   const round = roundByCandidate.get(delivery?.to ?? nodeId);
   if (delivery === null) {
-    if (round === undefined || !endsCampaign(eventStep.orderedEvent)) return false;
+    if (round === undefined || before.role !== "preCandidate") return false;
+    if (after.role !== "follower" && !winsRound(eventStep)) return false;
   } else {
     const { from, to, message, receiveEvent } = delivery;
     if (message.type !== "PreVoteReply") return false;
@@ -99,6 +100,10 @@ function addToRound(
   }
   round.lastStep = eventStep;
   return true;
+}
+
+function winsRound({ orderedEvent }: EventStep): boolean {
+  return isTransition(orderedEvent.event, "candidate");
 }
 
 function endsCampaign({ event: { before, after } }: OrderedEvent): boolean {
@@ -125,7 +130,8 @@ function summarizeRound({
   const candidate = [...replies.values()][0]?.[0].step.message?.to;
   const repliesText = joinByPhrase([...replies].map(([from, [, phrase]]) => [from, phrase]));
   const endText = endsCampaign(lastStep.orderedEvent) ? ` ${candidate} ends its campaign.` : "";
-  const sentence = `${candidate}'s pre-vote is answered: ${repliesText}.${endText}`;
+  const outcomeText = winsRound(lastStep) ? ` ${lastStep.step.sentence}` : endText;
+  const sentence = `${candidate}'s pre-vote is answered: ${repliesText}.${outcomeText}`;
   const replySteps = [...replies.values()].map(([step]) => step);
   return [asking, withMessages(lastStep, sentence, replySteps)];
 }

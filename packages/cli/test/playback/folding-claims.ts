@@ -51,7 +51,8 @@ function auditCauses(episode: Episode, text: string): void {
         .findLast(
           ({ message, nodeId }) => nodeId === id && message?.label === "would vote",
         )?.message;
-      const drawn = steps.slice(0, at).flatMap(messagesOf);
+      // A receiver's new role is drawn below the step's arrows.
+      const drawn = steps.slice(0, at + 1).flatMap(messagesOf);
       if (lastGrant === undefined || lastGrant === null) continue;
       assert.ok(drawn.includes(lastGrant), `${id} has no answer\n${text}`);
     }
