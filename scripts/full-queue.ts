@@ -138,7 +138,7 @@ async function main(): Promise<number> {
     await withCluster(join(folder, "queue"), [`--app=${MODULE}`], async (cluster, client) => {
       for (let round = 0; round < ROUNDS; round++) await proveRound(cluster, client, jobBytes);
     });
-    const shapes = worstShapes(seed);
+    const shapes = await worstShapes(seed);
     await withCluster(join(folder, "shapes"), prepareShapes(folder), async (cluster, client) => {
       for (const shape of shapes) await proveShape(cluster, client, shape);
     });

@@ -15,9 +15,9 @@ const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const TOOLS_CACHE = join(ROOT, ".quorate", "compatibility");
 
 const TOOLS = {
-  "@arethetypeswrong/cli": "0.18.5",
+  "@arethetypeswrong/cli": "0.18.6",
   bun: "1.5.0",
-  deno: "2.9.6",
+  deno: "2.9.10",
   esbuild: "0.28.2",
   jest: "30.5.2",
   "jest-environment-jsdom": "30.5.2",

@@ -38,8 +38,8 @@ export async function fits(write: Promise<unknown>): Promise<boolean> {
   }
 }
 
-export function worstShapes(seed: number): Shape[] {
-  const measured = measureShapes(generateShapes(SHAPE_COUNT, seed));
+export async function worstShapes(seed: number): Promise<Shape[]> {
+  const measured = measureShapes(await generateShapes(SHAPE_COUNT, seed));
   const worst = measured.slice(0, 3);
   const lines = worst.map(({ shape, factor }) => `${factor.toFixed(1)} (${describeShape(shape)})`);
   report("ok", `of ${measured.length} shapes, the largest factors are ${lines.join(", ")}`);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import type { AimedFault, LinkFault } from "../src/index.ts";
 import { identifier, integer, measure, orNull, record } from "./arbitrary-values.ts";

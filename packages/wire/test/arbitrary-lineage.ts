@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import type { Founder, MessageOf, Origin } from "../src/index.ts";
 import { address, identifier } from "./arbitrary-values.ts";

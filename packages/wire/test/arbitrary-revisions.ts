@@ -1,5 +1,5 @@
 /* The messages that end a store's history, for arbitraries.ts. */
-import type fc from "fast-check";
+import type * as fc from "fast-check";
 
 import type { MessageOf, SessionOperation } from "../src/index.ts";
 import { integer, message, orNull } from "./arbitrary-values.ts";

@@ -1,5 +1,5 @@
 /* The values that the messages of arbitraries.ts are made of. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import type { MessageOf, MessageType, WaitingReason, WaitingStatus } from "../src/index.ts";
 

@@ -1,5 +1,5 @@
 /* The messages of `quorate init`, for arbitraries.ts. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import type { MessageOf } from "../src/index.ts";
 import {

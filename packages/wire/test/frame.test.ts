@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import type { WireMessage } from "../src/index.ts";
 import { decodeBody, encodeFrame, FRAME_BODY_MAX_BYTES, FrameDecoder } from "../src/index.ts";
@@ -56,12 +56,12 @@ test("FrameDecoder: decodes the same messages whether the input arrives one byte
   assert.deepEqual(decodeChunks([stream]), messages);
 });
 
-test("FrameDecoder: decodes arbitrary messages correctly, however the input is split into chunks", () => {
+test("FrameDecoder: decodes arbitrary messages correctly, however the input is split into chunks", async () => {
   const chunked = fc.record({
     messages: fc.array(wireMessage, { minLength: 1, maxLength: 5 }),
     sizes: fc.array(fc.integer({ min: 1, max: 5000 }), { minLength: 1, maxLength: 20 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(chunked, ({ messages, sizes }) => {
       const stream = Buffer.concat(messages.map(encodeFrame));
       const chunks: Uint8Array[] = [];
@@ -157,11 +157,11 @@ test("FrameDecoder: when 1,000 frames each announce 8 MiB but their bodies have 
   assert.ok(grownBytes < 8 * 1024 * 1024, `${grownBytes} bytes`);
 });
 
-test("FrameDecoder: arbitrary input yields either bodies within the size limit or a FrameError", () => {
+test("FrameDecoder: arbitrary input yields either bodies within the size limit or a FrameError", async () => {
   const bodyMaxBytes = 64;
   const chunks = fc.array(fc.uint8Array({ minLength: 1, maxLength: 40 }), { maxLength: 10 });
   const zeroPrefixed = chunks.map((rest) => [Uint8Array.of(0, 0, 0), ...rest]);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(chunks, zeroPrefixed), (stream) => {
       const decoder = new FrameDecoder(bodyMaxBytes);
       try {

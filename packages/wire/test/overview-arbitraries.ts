@@ -1,5 +1,5 @@
 /* The messages of `ls --depth`, `doctor` and `why slow`, for arbitraries.ts. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import type { MessageOf } from "../src/index.ts";
 import { bytes, integer, measure, message, orNull, prose, record } from "./arbitrary-values.ts";

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { SequenceMap } from "../src/protocol/sequence-map.ts";
 
-test("SequenceMap: behaves like a Map, even when keys collide", () => {
+test("SequenceMap: behaves like a Map, even when keys collide", async () => {
   const keys = fc
     .tuple(fc.nat(20), fc.constantFrom(0, 64, 2 ** 31, 2 ** 52))
     .map(([low, high]) => low + high);
@@ -23,5 +23,5 @@ test("SequenceMap: behaves like a Map, even when keys collide", () => {
       [...model].toSorted((a, b) => a[0] - b[0]),
     );
   });
-  fc.assert(agrees, { seed: 1 });
+  await fc.assert(agrees, { seed: 1 });
 });

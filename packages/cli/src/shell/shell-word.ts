@@ -23,16 +23,14 @@ export function escapeForShell(text: string): string {
     if (character === "!") return "\\041";
     const visible = visibleText(character);
     if (visible === character || /^\\[nrt]$/u.test(visible)) return visible;
-    return (
-      [...bytesOfCharacter(character)]
-        // Use octal if a hex digit follows, because some shells would read that digit as part of a
-        // \x escape.
-        .map((byte) => {
-          const isAmbiguous = HEX_DIGIT.test(characters[at + 1] ?? "");
-          return isAmbiguous ? `\\${octal(byte)}` : `\\x${byte.toString(16).padStart(2, "0")}`;
-        })
-        .join("")
-    );
+    return [...bytesOfCharacter(character)]
+      // Use octal if a hex digit follows, because some shells would read that digit as part of a
+      // \x escape.
+      .map((byte) => {
+        const isAmbiguous = HEX_DIGIT.test(characters[at + 1] ?? "");
+        return isAmbiguous ? `\\${octal(byte)}` : `\\x${byte.toString(16).padStart(2, "0")}`;
+      })
+      .join("");
   });
   return `$'${escaped.join("")}'`;
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { MemberStatus, NodeStatus } from "@quorate/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { describeFaultTolerance } from "../../src/cluster/reports/cluster-wording.ts";
 import { withoutNode } from "../../src/cluster/reports/loss-plan.ts";
@@ -11,7 +11,7 @@ import { addressOf, SyntheticCluster } from "../dash/synthetic.ts";
 
 const SIX = ["n1", "n2", "n3", "n4", "n5", "n6"];
 
-test("the reported number of tolerated node failures matches a brute-force search, for random memberships and cut links", () => {
+test("the reported number of tolerated node failures matches a brute-force search, for random memberships and cut links", async () => {
   const id = fc.constantFrom(...SIX);
   const group = fc.subarray(SIX, { minLength: 1 });
   const groups = fc.array(group, { minLength: 1, maxLength: 2 });
@@ -33,7 +33,7 @@ test("the reported number of tolerated node failures matches a brute-force searc
     }
     assert.equal(Math.max(-1, tolerableFailures(voting, there, lines)), fewest - 1);
   });
-  fc.assert(property, { seed: 1, numRuns: 2000 });
+  await fc.assert(property, { seed: 1, numRuns: 2000 });
 });
 
 function reportOf(changes: Record<string, Partial<NodeStatus>>) {

@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 
 import type { LinkFault, MemberRole, NodeStatus } from "@quorate/wire";
 import { type ConnectionErrorKind, ConnectionError } from "@quorate/wire/net";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { IS_SAMPLE, sampled } from "@quorate/testkit/scale";
 import { reportCluster } from "../../src/cluster/health/cluster-report.ts";
@@ -176,7 +176,7 @@ async function dashboardSummary({ known, there }: GeneratedCluster) {
 test("status and the dashboard report the same health, leader and reasons for random clusters", async () => {
   const seen = new Set<unknown>();
   await fc.assert(
-    fc.asyncProperty(plan, async (made) => {
+    fc.property(plan, async (made) => {
       const cluster = buildCluster(made);
       const status = await statusSummary(cluster);
       assert.deepEqual(await dashboardSummary(cluster), status);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { NodeEvent } from "@quorate/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { FeedLine } from "../../src/dash-state/event-feed.ts";
 import { hasAnyStatus } from "../../src/dash-state/evaluate-health.ts";
 import type { ClusterState } from "../../src/dash-state/cluster-state.ts";
@@ -356,8 +356,8 @@ describe("dashboard state: properties of random input sequences", () => {
     | { readonly kind: "gap"; readonly lost: number }
     | { readonly kind: "wait"; readonly ms: number };
 
-  it("dashboard: after missed updates, one full status message is enough to bring a node's displayed state up to date", () => {
-    fc.assert(
+  it("dashboard: after missed updates, one full status message is enough to bring a node's displayed state up to date", async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 30 }), (trace) => {
         const cluster = replay(trace);
         const report: LinkReport = { kind: "gap", lost: 3 };
@@ -370,8 +370,8 @@ describe("dashboard state: properties of random input sequences", () => {
     );
   });
 
-  it("replaying the same inputs always gives the same dashboard state", () => {
-    fc.assert(
+  it("replaying the same inputs always gives the same dashboard state", async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 20 }), (trace) => {
         const first = replay(trace);
         const frozen = structuredClone(first.state);
@@ -382,8 +382,8 @@ describe("dashboard state: properties of random input sequences", () => {
     );
   });
 
-  it("the lines of the event feed are numbered consecutively", () => {
-    fc.assert(
+  it("the lines of the event feed are numbered consecutively", async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 30 }), (trace) => {
         const numbers = replay(trace).state.feed.map((line: FeedLine) => line.number);
         const expected = numbers.map((_, at) => (numbers[0] ?? 0) + at);

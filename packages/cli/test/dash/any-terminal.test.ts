@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { stripVTControlCharacters } from "node:util";
 import { startOfText, visibleStart } from "@quorate/wire/text";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import stringWidth from "string-width";
 import { startPlayback } from "../../src/dash/controls/playback.ts";
 import { TABS, type UiState } from "../../src/dash/controls/ui-state.ts";
@@ -118,9 +118,11 @@ const OWN_CODE = new RegExp(
   "u",
 );
 
-test("dashboard pages keep their width and split no grapheme in plain, colour, ASCII and SVG output", () => {
+test("dashboard pages keep their width and split no grapheme in plain, colour, ASCII and SVG output", async () => {
   const widths = [40, 60, 80, 81, 120];
-  for (const [at, text] of fc.sample(TEXT, { seed: 64, numRuns: widths.length }).entries()) {
+  for (const [at, text] of (
+    await fc.sample(TEXT, { seed: 64, numRuns: widths.length })
+  ).entries()) {
     const columns = widths[at] ?? 0;
     const size = { columns, rows: Math.floor(columns * 0.3) };
     for (const model of screensWith(text)) {
@@ -143,7 +145,7 @@ test("dashboard pages keep their width and split no grapheme in plain, colour, A
   }
 });
 
-test("truncation, wrapping, overwriting and tables respect grapheme boundaries and widths", () => {
+test("truncation, wrapping, overwriting and tables respect grapheme boundaries and widths", async () => {
   const property = fc.property(TEXT, fc.integer({ min: 2, max: 60 }), (text, size) => {
     const starts = [
       visibleStart(Buffer.from(text), size).replace("…", ""),
@@ -160,7 +162,7 @@ test("truncation, wrapping, overwriting and tables respect grapheme boundaries a
     const table = boxedTable({ columns: [{ heading: "KEY" }], rows: [[text]] });
     assert.equal(new Set(table.map((line) => stringWidth(line))).size, 1);
   });
-  fc.assert(property, { seed: 64, numRuns: 30 });
+  await fc.assert(property, { seed: 64, numRuns: 30 });
   assert.equal(visibleStart(Buffer.from("床前明月"), 8), "床前…");
   assert.equal(visibleStart(Buffer.of(0xff, 0xfe, 0xfd), 2), String.raw`\xff\xfe…`);
 });

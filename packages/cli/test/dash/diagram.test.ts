@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { stripVTControlCharacters } from "node:util";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { sampled } from "@quorate/testkit/scale";
 import { Canvas, cellAt } from "../../src/dash/diagram/canvas.ts";
 import { diagramLines } from "../../src/dash/diagram/draw.ts";
@@ -111,7 +111,7 @@ function assertDrawn(scene: Scene, size: { columns: number; rows: number }): voi
 }
 
 describe("diagram: layout of arbitrary clusters", () => {
-  it("diagrams of random clusters have the requested size and no overlapping boxes, on screens of 40x14 or larger", () => {
+  it("diagrams of random clusters have the requested size and no overlapping boxes, on screens of 40x14 or larger", async () => {
     const size = fc.oneof(
       fc.record({ columns: fc.nat(200), rows: fc.nat(55) }),
       fc.record({
@@ -119,7 +119,7 @@ describe("diagram: layout of arbitrary clusters", () => {
         rows: fc.integer({ min: 14, max: 18 }),
       }),
     );
-    fc.assert(fc.property(anyScene, size, assertDrawn), { seed: 7, numRuns: sampled(200) });
+    await fc.assert(fc.property(anyScene, size, assertDrawn), { seed: 7, numRuns: sampled(200) });
   });
 
   it("shortened node names stay distinct if they differ only in their suffixes", () => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type {
   Scene,
   SceneEntry,
@@ -227,7 +227,7 @@ test("live view: the header still shows a leader that is isolated, but shows 'NO
   );
 });
 
-test("live view: random cluster states fit random screen sizes, with the caption visible", () => {
+test("live view: random cluster states fit random screen sizes, with the caption visible", async () => {
   const sizes = fc.record({
     columns: fc.integer({ min: 60, max: 160 }),
     rows: fc.integer({ min: 6, max: 50 }),
@@ -237,7 +237,7 @@ test("live view: random cluster states fit random screen sizes, with the caption
     commandText: fc.constantFrom(null, "x=1", "诗=床前"),
   });
   const logs = fc.array(fc.array(entry, { maxLength: 40, size: "max" }), { maxLength: 9 });
-  fc.assert(
+  await fc.assert(
     fc.property(anyScene, logs, sizes, (scene, entries, size) => {
       const nodes = scene.nodes.map((node, at) => ({ ...node, ...withLog(entries[at] ?? [], at) }));
       const lines = draw({ ...scene, nodes, isAnimated: true }, size);

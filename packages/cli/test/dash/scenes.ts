@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Scene, SceneLink, SceneNode } from "../../src/dash/diagram/scene.ts";
 
 /** `size` nodes, of which n1 leads term 7. `changes` are keyed by node, or by link as `n1>n2`. */

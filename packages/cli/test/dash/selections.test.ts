@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { abandonedAddresses } from "../../src/dash-state/addresses.ts";
 import { NO_LOOKUPS } from "../../src/dash/controls/lookups.ts";
 import { driven } from "./driven.ts";
@@ -13,7 +13,7 @@ function keysOf(names: readonly string[]) {
   return { ...NO_LOOKUPS, nodeId: "n1", keys };
 }
 
-test("dashboard: the selected key stays selected while other keys are added and deleted", () => {
+test("dashboard: the selected key stays selected while other keys are added and deleted", async () => {
   const names = fc.subarray("abcdefgh".split(""), { minLength: 1 });
   const property = fc.property(names, names, fc.nat(3), (before, after, moves) => {
     const { dashboard, press, screen } = driven();
@@ -30,7 +30,7 @@ test("dashboard: the selected key stays selected while other keys are added and 
     dashboard.setLookups(keysOf(after));
     assert.equal(marked(), after.find((one) => one >= key) ?? after.at(-1));
   });
-  fc.assert(property, { seed: 64, numRuns: 30 });
+  await fc.assert(property, { seed: 64, numRuns: 30 });
 });
 
 test("dashboard: a scrolled key history stays at the same revision when new revisions arrive", () => {

@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { decodeGoString, quoteGoString } from "../../src/input/go-string.ts";
 
-test("Go string literals: any bytes round-trip through quoting and parsing", () => {
+test("Go string literals: any bytes round-trip through quoting and parsing", async () => {
   const isKept = (bytes: Uint8Array): void => {
     const quoted = quoteGoString(bytes);
     assert.match(quoted, /^"[^\p{Cc}]*"$/u);
     assert.deepEqual(decodeGoString(quoted.slice(1, -1)), Buffer.from(bytes));
   };
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 40 }), isKept));
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 40 }), isKept));
   const codePoints = fc.array(fc.nat(0x10_ff_ff));
-  fc.assert(
+  await fc.assert(
     fc.property(codePoints, (given) => isKept(Buffer.from(String.fromCodePoint(...given)))),
   );
 });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { scaled } from "@quorate/testkit/scale";
 import { episodeScene } from "../../src/dash/slow-motion/episode-scene.ts";
 import type { Episode } from "../../src/playback/episode.ts";
@@ -63,7 +63,7 @@ test("a recording with missing or unsupported traces still opens, and reports th
 test("a corrupted trace neither crashes the replay nor leaks invalid values to the screen", async () => {
   const values = fc.constantFrom('"\\u001b[2J"', "null", "-1", "1e99", "{}", "[");
   await fc.assert(
-    fc.asyncProperty(fc.nat(40), values, async (position, value) => {
+    fc.property(fc.nat(40), values, async (position, value) => {
       let seen = 0;
       const { episodes } = await replayOf(
         withTraces((line) =>

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { formatDuration, parseDuration } from "../../src/shell/durations.ts";
 
@@ -53,16 +53,16 @@ test("parseDuration: refuses the unit M, which could mean minutes or months", ()
   );
 });
 
-test("parseDuration: accepts any whole number of milliseconds up to one day", () => {
-  fc.assert(
+test("parseDuration: accepts any whole number of milliseconds up to one day", async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: 86_400_000 }), (durationMs) => {
       assert.equal(parseDuration(`${durationMs}ms`), durationMs);
     }),
   );
 });
 
-test("parseDuration: round-trips the output of formatDuration, up to rounding", () => {
-  fc.assert(
+test("parseDuration: round-trips the output of formatDuration, up to rounding", async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 86_000_000 }), (durationMs) => {
       const readMs = parseDuration(formatDuration(durationMs));
       assert.ok(readMs !== null && Math.abs(readMs - durationMs) <= Math.max(50, durationMs / 100));

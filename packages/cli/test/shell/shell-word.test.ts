@@ -3,12 +3,12 @@ import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 
 import { textOfBytes } from "@quorate/wire/text";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { describeKey, formatKeyArguments } from "../../src/keys/key-argument.ts";
 
-test("a shell-quoted key round-trips through bash byte for byte", (context) => {
-  const keys = fc.sample(fc.uint8Array({ min: 1, minLength: 1, maxLength: 6 }), {
+test("a shell-quoted key round-trips through bash byte for byte", async (context) => {
+  const keys = await fc.sample(fc.uint8Array({ min: 1, minLength: 1, maxLength: 6 }), {
     numRuns: 500,
     seed: 7,
   });

@@ -69,13 +69,11 @@ export function shellExamplesOf(page: string): ShellExample[] {
 
 /** Moves the nodes of an example to this machine: host 10.0.0.N gets the Nth port from `basePort`. */
 export function onLoopback(text: string, basePort: number): string {
-  return (
-    text
-      // Every address: the cluster of `npm start` may be running at those of the documents.
-      .replaceAll(/127\.0\.0\.1:700\d/gu, `127.0.0.1:${basePort}`)
-      .replaceAll(
-        /10\.0\.0\.(\d):7001/gu,
-        (_, host: string) => `127.0.0.1:${basePort + Number(host) - 1}`,
-      )
-  );
+  return text
+    // Every address: the cluster of `npm start` may be running at those of the documents.
+    .replaceAll(/127\.0\.0\.1:700\d/gu, `127.0.0.1:${basePort}`)
+    .replaceAll(
+      /10\.0\.0\.(\d):7001/gu,
+      (_, host: string) => `127.0.0.1:${basePort + Number(host) - 1}`,
+    );
 }

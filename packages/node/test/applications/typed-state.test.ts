@@ -8,7 +8,7 @@ import {
   readReplyValue,
   unpackData,
 } from "@quorate/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { z } from "zod";
 import { CHANGES, createState } from "./generated-changes.ts";
 
@@ -30,7 +30,7 @@ function createMember<State extends object>(initial: State) {
   return { application, run };
 }
 
-test("typed state machine: random commands match a plain JavaScript model, across rollbacks and snapshot restores", () => {
+test("typed state machine: random commands match a plain JavaScript model, across rollbacks and snapshot restores", async () => {
   const steps = fc.array(fc.tuple(fc.constantFrom(...CHANGES), fc.nat(3)));
   const property = fc.property(fc.array(fc.tuple(steps, fc.boolean())), (commands) => {
     const model = createState();
@@ -49,7 +49,7 @@ test("typed state machine: random commands match a plain JavaScript model, acros
       }
     }
   });
-  fc.assert(property, { numRuns: 150, seed: 1 });
+  await fc.assert(property, { numRuns: 150, seed: 1 });
 });
 
 test("typed state machine: a query that changes anything fails, and the state stays as it was", () => {

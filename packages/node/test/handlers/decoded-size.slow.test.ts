@@ -33,7 +33,7 @@ for (const [name, maxFactor, shapes] of [
       shape("grown", "set", 129, "mixed"),
     ],
   ],
-  ["generated shapes", 28, generateShapes(25, 2)],
+  ["generated shapes", 28, await generateShapes(25, 2)],
 ] satisfies [string, number, Shape[]][]) {
   test(`a member's copy of ${name} takes at most ${maxFactor} times their encoded size`, () => {
     for (const measured of measureShapes(shapes)) {

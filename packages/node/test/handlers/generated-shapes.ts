@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { countValues, KEYS, KINDS, SCALARS, type Shape } from "./shapes-machine.ts";
 
 const oneKeyOf = <Key extends string>(table: Record<Key, unknown>): fc.Arbitrary<Key> =>
@@ -13,7 +13,7 @@ const containersOf = (item: fc.Arbitrary<Shape>, sizes: number[]): fc.Arbitrary<
     history: fc.constantFrom("whole", "grown", "shrunk"),
   });
 
-export function generateShapes(count: number, seed: number): Shape[] {
+export async function generateShapes(count: number, seed: number): Promise<Shape[]> {
   // Digits encode shortest, so they show a container's own cost.
   const scalars = fc.oneof(fc.constant("digit"), oneKeyOf({ ...SCALARS, shared: 0, cycle: 0 }));
   const tiny = containersOf(scalars, [0, 1, 1, 2, 3]);
@@ -21,7 +21,11 @@ export function generateShapes(count: number, seed: number): Shape[] {
   const long = containersOf(scalars, [5, 9, 17, 33, 65, 129, 257, 513, 1025]);
   const nested = containersOf(fc.oneof(tiny, containersOf(tiny, [1, 2])), [1, 1, 2, 9]);
   const shapes = fc.oneof(oneKeyOf(SCALARS), tiny, tiny, long, long, nested, nested);
-  const samples = fc.sample(shapes, { numRuns: 3 * count, seed, unbiased: true });
+  const samples = await fc.sample<Shape>(shapes, {
+    numRuns: 3 * count,
+    seed,
+    plugins: [fc.unbiased()],
+  });
   // An item that shrinks to a sliver takes minutes to fill a state with.
   const quick = samples.filter((shape) => countValues(shape) <= 12 * countValues(shape, true));
   return [...new Map(quick.map((shape) => [describeShape(shape), shape])).values()].slice(0, count);

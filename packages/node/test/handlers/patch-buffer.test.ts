@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type LeanObject, packData, setOwn, unpackData } from "@quorate/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { PatchBuffer } from "../../src/handlers/patch-buffer.ts";
 
 const SIZE = fc.oneof({ weight: 6, arbitrary: fc.nat(2) }, { weight: 1, arbitrary: fc.nat(9000) });
 const lean = (value: object) => unpackData(packData(value), { isLean: true }) as LeanObject;
 const range = (length: number, first = 0) => Array.from({ length }, (_, n) => first + n);
 
-test("patch buffer: generated splices give the same items as on a plain array", () => {
+test("patch buffer: generated splices give the same items as on a plain array", async () => {
   const place = fc.oneof(fc.constantFrom(0, 2047, 2048, Infinity), fc.nat(12_000));
   const splices = fc.array(fc.tuple(place, SIZE, SIZE), { minLength: 80 });
   const property = fc.property(splices, (steps) => {
@@ -25,10 +25,10 @@ test("patch buffer: generated splices give the same items as on a plain array", 
     buffer.flush();
     assert.deepEqual(array, model);
   });
-  fc.assert(property, { numRuns: 60, seed: 1 });
+  await fc.assert(property, { numRuns: 60, seed: 1 });
 });
 
-test("patch buffer: generated changes of keys keep their values and their order", () => {
+test("patch buffer: generated changes of keys keep their values and their order", async () => {
   const many = range(1100).map((n) => `k${n}`);
   const few = fc.shuffledSubarray(["a", "b", "k5", "2", "1", "__proto__"]);
   const keys = fc.oneof({ weight: 9, arbitrary: few }, { weight: 1, arbitrary: fc.constant(many) });
@@ -63,7 +63,7 @@ test("patch buffer: generated changes of keys keep their values and their order"
       assert.deepEqual(packData(target), packData(expected));
     },
   );
-  fc.assert(property, { numRuns: 300, seed: 1 });
+  await fc.assert(property, { numRuns: 300, seed: 1 });
 });
 
 test("patch buffer: the writes to a target do not grow with the number of patches", () => {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { SessionOperation } from "@quorate/wire";
 import { ENTRY_DATA_MAX_BYTES, KEY_MAX_BYTES, VALUE_MAX_BYTES } from "@quorate/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { decodeCommand, encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { CommandEnvelope, KvCommand } from "../../src/kv/commands/kv-command.ts";
 
@@ -32,15 +32,15 @@ const sessionCommand = fc.oneof(
   fc.record({ kind: fc.constantFrom("keepSession", "closeSession"), sessionId: safe }),
 );
 
-test("KvCommand: decodes what it encodes", () => {
-  fc.assert(
+test("KvCommand: decodes what it encodes", async () => {
+  await fc.assert(
     fc.property(change, fc.option(session), safe, (command, inSession, clusterTimeMs) => {
       const envelope = { clusterTimeMs, session: inSession };
       const decoded = decodeCommand(encodeCommand(command, envelope));
       assert.deepEqual(decoded, { ...command, ...envelope });
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(sessionCommand, safe, (command, clusterTimeMs) => {
       const envelope = { clusterTimeMs, session: null };
       const decoded = decodeCommand(encodeCommand(command, envelope));
@@ -49,7 +49,7 @@ test("KvCommand: decodes what it encodes", () => {
   );
 });
 
-test("KvCommand: a batch of changes round-trips as one command", () => {
+test("KvCommand: a batch of changes round-trips as one command", async () => {
   const changes = fc.array(
     fc.tuple(change, fc.option(session), safe).map(([command, inSession, clusterTimeMs]) => ({
       ...command,
@@ -58,7 +58,7 @@ test("KvCommand: a batch of changes round-trips as one command", () => {
     })),
     { maxLength: 9 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(changes, safe, (several, clusterTimeMs) => {
       const envelope = { clusterTimeMs, session: null };
       const command = { kind: "changes" as const, changes: several };
@@ -190,9 +190,9 @@ test("KvCommand: the version 4 encoding matches its golden bytes", () => {
   });
 });
 
-test("KvCommand: decoding arbitrary bytes never throws, and returns either a command or an error reason (§2)", () => {
+test("KvCommand: decoding arbitrary bytes never throws, and returns either a command or an error reason (§2)", async () => {
   const start = fc.constantFrom([2, 1, 3], [2, 1, 1], [2, 2, 0], [2, 3, 0], [2, 4, 0], [1, 1], [2]);
-  fc.assert(
+  await fc.assert(
     fc.property(start, fc.uint8Array({ maxLength: 60 }), (head, rest) => {
       const decoded = decodeCommand(Uint8Array.from([...head, ...rest]));
       if (decoded.kind === "invalid") assert.ok(decoded.reason.length > 0);

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { keyHash } from "../../src/kv/mvcc/key-hash.ts";
 import { KeyIndex } from "../../src/kv/mvcc/key-index.ts";
 
-test("KeyIndex: finds exactly the keys that are present, even when hashes collide", () => {
+test("KeyIndex: finds exactly the keys that are present, even when hashes collide", async () => {
   // Few different hashes, all in one shard: long runs, wrapped around the end of the table.
   const hashes = fc.array(fc.constantFrom(0, 0x100, 0x3e00, 0x3f00, 0xffffff00), {
     minLength: 30,
     maxLength: 30,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(
       hashes,
       fc.array(fc.nat(29), { maxLength: 200, size: "max" }),

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogEntry } from "@quorate/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { KeyChange, KvCommand } from "../../src/kv/commands/kv-command.ts";
 import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
@@ -33,8 +33,8 @@ function applyAll(machine: KvStateMachine, commands: readonly KvCommand[]): KvRe
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
 // Rules: S31
-test("KvStateMachine: behaves as a map with revisions", () => {
-  fc.assert(
+test("KvStateMachine: behaves as a map with revisions", async () => {
+  await fc.assert(
     fc.property(fc.array(command, { maxLength: 60, size: "max" }), (commands) => {
       const machine = new KvStateMachine();
       const model = new Map<string, ModelRecord>();
@@ -77,9 +77,9 @@ test("KvStateMachine: behaves as a map with revisions", () => {
 });
 
 // Rules: 26
-test("KvStateMachine: changes batched in one entry have the same effect as separate entries", () => {
+test("KvStateMachine: changes batched in one entry have the same effect as separate entries", async () => {
   const several = fc.array(fc.tuple(command, fc.option(fc.nat(4))), { maxLength: 30, size: "max" });
-  fc.assert(
+  await fc.assert(
     fc.property(several, (drawn) => {
       const changes = drawn.map(([one, ifRevision]) => ({ ...one, ifRevision }));
       const [together, alone] = [new KvStateMachine(), new KvStateMachine()];
@@ -98,8 +98,8 @@ test("KvStateMachine: changes batched in one entry have the same effect as separ
   );
 });
 
-test("KvStateMachine: identical logs give identical state hashes, and a missing write changes the hash", () => {
-  fc.assert(
+test("KvStateMachine: identical logs give identical state hashes, and a missing write changes the hash", async () => {
+  await fc.assert(
     fc.property(fc.array(command, { minLength: 1, maxLength: 40 }), fc.nat(), (commands, at) => {
       const [a, b, c] = [new KvStateMachine(), new KvStateMachine(), new KvStateMachine()];
       assert.deepEqual(applyAll(a, commands), applyAll(b, commands));
@@ -138,8 +138,8 @@ test("KvStateMachine: the state hash depends on values, keys and revisions", () 
 });
 
 // Rules: 26
-test("KvStateMachine: a malformed command is rejected identically on every replica and changes nothing (§2)", () => {
-  fc.assert(
+test("KvStateMachine: a malformed command is rejected identically on every replica and changes nothing (§2)", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 12 }), (data) => {
       const [a, b] = [new KvStateMachine(), new KvStateMachine()];
       applyAll(a, [{ kind: "put", key: bytes("k"), value: bytes("v") }]);

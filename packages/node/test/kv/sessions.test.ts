@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { EntryId, SessionOperation } from "@quorate/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { bytes, copyOf, rangeAt, storeAt, StoreUnderTest } from "./store-under-test.ts";
@@ -17,9 +17,9 @@ function putIn(store: StoreUnderTest, session: SessionOperation, value: string):
 }
 
 // Rules: S10
-test("Sessions: each serial number takes effect once despite retries and reordering (Diss. §6.3)", () => {
+test("Sessions: each serial number takes effect once despite retries and reordering (Diss. §6.3)", async () => {
   const operation = fc.record({ serial: fc.integer({ min: 1, max: 12 }), acks: fc.nat(12) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(operation, { maxLength: 80, size: "max" }), (operations) => {
       const store = new StoreUnderTest();
       const sessionId = open(store);
@@ -159,9 +159,9 @@ test("Sessions: a session with 64 unacknowledged responses rejects new writes un
   assert.equal(store.machine.revision, revision + 1);
 });
 
-test("Sessions: with a full or nearly full window, the leader predicts which writes will take effect", () => {
+test("Sessions: with a full or nearly full window, the leader predicts which writes will take effect", async () => {
   const operation = fc.record({ serial: fc.integer({ min: 62, max: 70 }), ackedBelow: fc.nat(5) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 3 }), fc.array(operation), (first, operations) => {
       const store = new StoreUnderTest();
       const sessionId = open(store);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crc32 } from "node:zlib";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { KvSnapshotError } from "../../src/kv/encoding/snapshot-error.ts";
 import type { StateRestorer } from "../../src/ports/state-machine.ts";
@@ -50,7 +50,7 @@ function withChecksums(snapshot: Buffer, original: Buffer): Buffer {
 }
 
 for (const level of [1, 2, 6]) {
-  test(`the snapshot verifier and the snapshot loader agree on which snapshots are valid (store format ${level})`, () => {
+  test(`the snapshot verifier and the snapshot loader agree on which snapshots are valid (store format ${level})`, async () => {
     const original = readAll(storeAt(level).machine.snapshot(), 150);
     const verdicts = new Set<string>();
     const change = fc.tuple(fc.nat(original.length - 1), fc.constantFrom(1, 2, 3, 4, 0x80));
@@ -63,7 +63,7 @@ for (const level of [1, 2, 6]) {
       assert.equal(verdict === "valid", loaded === "valid", `${verdict}, but loading: ${loaded}`);
       verdicts.add(verdict);
     });
-    fc.assert(property, { numRuns: 3000, seed: level });
+    await fc.assert(property, { numRuns: 3000, seed: level });
     assert.ok(verdicts.has("valid"));
     assert.ok(level === 1 || verdicts.has("the snapshot is damaged: changes are missing"));
   });

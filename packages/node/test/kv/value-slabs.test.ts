@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { SLAB_BYTES, ValueSlabs } from "../../src/kv/memory/value-slabs.ts";
 import { bytes, copyOf, StoreUnderTest } from "./store-under-test.ts";
 
@@ -52,10 +52,10 @@ class SlabsUnderTest {
   }
 }
 
-test("ValueSlabs: stored pairs stay intact while other pairs are added, freed and moved", () => {
+test("ValueSlabs: stored pairs stay intact while other pairs are added, freed and moved", async () => {
   const size = fc.oneof(fc.nat(200), fc.integer({ min: 20_000, max: 100_000 }), fc.constant(0));
   const operation = fc.tuple(fc.nat(40), fc.option(size), fc.nat(255));
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(operation, { minLength: 50, maxLength: 400, size: "max" }),
       (operations) => {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Configuration, NodeId } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   allMembers,
   allVoters,
@@ -51,8 +51,8 @@ test("majorityOf: returns the smallest size at which any two quorums overlap (Ra
   }
 });
 
-test("hasQuorum: matches a brute-force check for simple and joint configurations (Raft §5.2, §6)", () => {
-  fc.assert(
+test("hasQuorum: matches a brute-force check for simple and joint configurations (Raft §5.2, §6)", async () => {
+  await fc.assert(
     fc.property(configurations, fc.subarray(IDS), (configuration, holding) => {
       const holders = new Set(holding);
       const expected = naiveHasQuorum(configuration, holders);
@@ -65,9 +65,9 @@ test("hasQuorum: matches a brute-force check for simple and joint configurations
   );
 });
 
-test("quorumValue: matches a brute-force search for the highest index on a quorum (Raft §5.3, §6)", () => {
+test("quorumValue: matches a brute-force search for the highest index on a quorum (Raft §5.3, §6)", async () => {
   const reached = fc.array(fc.nat({ max: 12 }), { minLength: IDS.length, maxLength: IDS.length });
-  fc.assert(
+  await fc.assert(
     fc.property(configurations, reached, (configuration, numbers) => {
       const numberOf = (id: NodeId): number => numbers[IDS.indexOf(id)] ?? 0;
       let expected = 0;
@@ -81,8 +81,8 @@ test("quorumValue: matches a brute-force search for the highest index on a quoru
   );
 });
 
-test("A joint quorum overlaps every quorum of the old and of the new configuration (Raft §6)", () => {
-  fc.assert(
+test("A joint quorum overlaps every quorum of the old and of the new configuration (Raft §6)", async () => {
+  await fc.assert(
     fc.property(voters, voters, fc.subarray(IDS), (older, newer, holding) => {
       const joint = configurationOf({ voters: newer, votersOutgoing: older, learners: [] });
       const holders = new Set(holding);

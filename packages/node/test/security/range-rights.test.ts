@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { KeyRange } from "@quorate/wire";
 import { RangeSet } from "../../src/kv/access/range-set.ts";
 import { isInRange } from "../../src/kv/mvcc/key-range.ts";
@@ -32,7 +32,7 @@ test("a user may access a range only if the user's roles together cover all of i
   assert.deepEqual(allowed(), ["a..c", "a..d", "e..", "z.."]);
 });
 
-test("a user may access a key range exactly when the user has permission for every key in the range (security rule 3)", () => {
+test("a user may access a key range exactly when the user has permission for every key in the range (security rule 3)", async () => {
   const keysUpTo = (length: number): number[][] =>
     length === 0
       ? [[]]
@@ -52,5 +52,5 @@ test("a user may access a key range exactly when the user has permission for eve
     const found = selected(wanted);
     if (found.length > 0) assert.equal(set.covers(wanted), found.every(isGranted));
   });
-  fc.assert(property, { seed: 3, numRuns: 600 });
+  await fc.assert(property, { seed: 3, numRuns: 600 });
 });

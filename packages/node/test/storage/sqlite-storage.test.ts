@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 
 import SqliteDatabase from "better-sqlite3";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { EntryId, LogEntry } from "@quorate/wire";
 
 import { until } from "@quorate/testkit/eventually";
@@ -267,7 +267,7 @@ class Model {
 test("SqliteStorage: matches an in-memory model under random writes, snapshots and reopens", async (t) => {
   const folder = temporaryFolder(t);
   let run = 0;
-  const property = fc.asyncProperty(fc.array(STEP, { maxLength: 12 }), async (steps) => {
+  const property = fc.property(fc.array(STEP, { maxLength: 12 }), async (steps) => {
     run += 1;
     const directory = join(folder, `run-${run}`);
     bootstrapDirectory(bootstrapOptions(directory));

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { MessageOf, MessageType } from "../../src/index.ts";
 import { bytes, integer, message } from "../arbitrary-values.ts";
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { configurationOf } from "@quorate/wire";
 import test from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Packr } from "msgpackr";
 
 import { decodeConfiguration, DecodeError, encodeConfiguration } from "../../src/index.ts";
@@ -14,8 +14,8 @@ function assertRefused(value: unknown): void {
   assert.throws(() => decodeConfiguration(packr.pack(value)), DecodeError);
 }
 
-test("any cluster membership configuration survives an encode and decode round trip", () => {
-  fc.assert(
+test("any cluster membership configuration survives an encode and decode round trip", async () => {
+  await fc.assert(
     fc.property(configuration, (members) => {
       assert.deepEqual(decodeConfiguration(encodeConfiguration(members)), members);
     }),

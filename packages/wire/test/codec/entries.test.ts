@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { crc32 } from "node:zlib";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import type { LogEntry } from "../../src/index.ts";
 import {
@@ -29,16 +29,16 @@ function forged(at: number, bytes: readonly number[], torn = false): Uint8Array 
   return record;
 }
 
-test("log entries with arbitrary field values survive an encode and decode round trip", () => {
-  fc.assert(
+test("log entries with arbitrary field values survive an encode and decode round trip", async () => {
+  await fc.assert(
     fc.property(fc.array(looseEntry, { maxLength: 8 }), (entries) => {
       assert.deepEqual(decodeEntries(encodeEntries(entries)), entries);
     }),
   );
 });
 
-test("log entry codec: writing entries one by one gives the same bytes as encoding them together", () => {
-  fc.assert(
+test("log entry codec: writing entries one by one gives the same bytes as encoding them together", async () => {
+  await fc.assert(
     fc.property(fc.array(looseEntry, { maxLength: 8 }), fc.nat(100), (entries, roomBytes) => {
       const writer = new EntryWriter(roomBytes);
       for (const entry of entries) {
@@ -137,8 +137,8 @@ test("log entry codec: encoding refuses an invalid index or term, and oversized 
   assert.throws(() => encodeEntries([tooLarge]), EncodeError);
 });
 
-test("log entry codec: arbitrary input either decodes or throws a DecodeError", () => {
-  fc.assert(
+test("log entry codec: arbitrary input either decodes or throws a DecodeError", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 80 }), (bytes) => {
       try {
         decodeEntries(bytes);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { decodeBody, DecodeError, encodeFrame } from "../../src/index.ts";
 import { wireMessage } from "../arbitraries.ts";
@@ -36,13 +36,13 @@ function damaged(
   return Uint8Array.from(bytes);
 }
 
-test("decodeBody: arbitrary input either decodes or throws a DecodeError", () => {
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), assertDecodesOrRefuses), {
+test("decodeBody: arbitrary input either decodes or throws a DecodeError", async () => {
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), assertDecodesOrRefuses), {
     numRuns: 2000,
   });
 });
 
-test("decodeBody: arbitrary input that starts like a valid message is either decoded or cleanly refused", () => {
+test("decodeBody: arbitrary input that starts like a valid message is either decoded or cleanly refused", async () => {
   const begun = fc
     .record({
       length: fc.integer({ min: 1, max: 12 }),
@@ -50,12 +50,12 @@ test("decodeBody: arbitrary input that starts like a valid message is either dec
       rest: fc.uint8Array({ maxLength: 60 }),
     })
     .map(({ length, code, rest }) => Uint8Array.of(0x90 | length, code, ...rest));
-  fc.assert(fc.property(begun, assertDecodesOrRefuses), { numRuns: 3000 });
+  await fc.assert(fc.property(begun, assertDecodesOrRefuses), { numRuns: 3000 });
 });
 
-test("decodeBody: a corrupted message is either decoded or cleanly refused", () => {
+test("decodeBody: a corrupted message is either decoded or cleanly refused", async () => {
   const hostile = fc.tuple(wireMessage, fc.array(damage, { minLength: 1, maxLength: 4 }));
-  fc.assert(
+  await fc.assert(
     fc.property(hostile, ([message, damages]) => {
       let body: Uint8Array = encodeFrame(message).slice(4);
       for (const one of damages) body = damaged(body, one);
@@ -65,8 +65,8 @@ test("decodeBody: a corrupted message is either decoded or cleanly refused", () 
   );
 });
 
-test("decodeBody: a truncated message is refused", () => {
-  fc.assert(
+test("decodeBody: a truncated message is refused", async () => {
+  await fc.assert(
     fc.property(wireMessage, (message) => {
       const body = encodeFrame(message).subarray(4);
       const step = Math.max(1, Math.floor(body.length / 50));
@@ -78,8 +78,8 @@ test("decodeBody: a truncated message is refused", () => {
   );
 });
 
-test("decodeBody: a refused body does not affect the decoding of the next body", () => {
-  fc.assert(
+test("decodeBody: a refused body does not affect the decoding of the next body", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), wireMessage, (rubbish, message) => {
       assertDecodesOrRefuses(rubbish);
       assert.deepEqual(decodeBody(encodeFrame(message).subarray(4)), message);

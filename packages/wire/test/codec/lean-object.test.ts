@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type LeanObject, packData, setOwn, unpackData } from "../../src/index.ts";
 
 const lean = (value: unknown) => unpackData(packData(value), { isLean: true }) as LeanObject;
@@ -22,7 +22,7 @@ const NATIVE = {
     model instanceof Set || model instanceof Map ? [...model.entries()] : Object.entries(model),
 };
 
-test("a lean object follows a native one through generated changes, as it moves to a table and back", () => {
+test("a lean object follows a native one through generated changes, as it moves to a table and back", async () => {
   const kinds = fc.constantFrom<() => object>(
     () => ({}),
     () => Object.create(null) as object,
@@ -66,7 +66,7 @@ test("a lean object follows a native one through generated changes, as it moves 
       assert.deepEqual(packData(object), packData(model));
     }
   });
-  fc.assert(property, { numRuns: 150, seed: 1 });
+  await fc.assert(property, { numRuns: 150, seed: 1 });
   assert.equal(seen.size, 4 * 2 * 2);
 });
 

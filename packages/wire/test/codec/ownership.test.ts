@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { configurationOf } from "@quorate/wire";
 import test from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import type { WireMessage } from "../../src/index.ts";
 import { decodeBody, encodeFrame, EncodeError, FRAME_BODY_MAX_BYTES } from "../../src/index.ts";
@@ -20,8 +20,8 @@ const PUT = {
   session: null,
 } as const;
 
-test("encodeFrame: encoding more frames does not change a frame returned earlier", () => {
-  fc.assert(
+test("encodeFrame: encoding more frames does not change a frame returned earlier", async () => {
+  await fc.assert(
     fc.property(wireMessage, wireMessage, (first, second) => {
       const held = encodeFrame(first);
       const expected = new Uint8Array(held);
@@ -47,8 +47,8 @@ test("encodeEntries: returns a Uint8Array whose underlying ArrayBuffer has no ex
   assert.equal(bytes.buffer.byteLength, bytes.byteLength);
 });
 
-test("encodeFrame: does not mutate the message that it encodes", () => {
-  fc.assert(
+test("encodeFrame: does not mutate the message that it encodes", async () => {
+  await fc.assert(
     fc.property(wireMessage, (message) => {
       const before = structuredClone(message);
       encodeFrame(message);
@@ -136,9 +136,9 @@ test("decodeBody: decoded log entries share no memory with the body", () => {
   assert.notEqual(decoded.entries[0]?.data.buffer, frame.buffer);
 });
 
-test("encodeFrameParts: the concatenated parts equal the result of encodeFrame for any message", () => {
+test("encodeFrameParts: the concatenated parts equal the result of encodeFrame for any message", async () => {
   const isFirstFrame = ({ type }: WireMessage): boolean => type.startsWith("Hello");
-  fc.assert(
+  await fc.assert(
     fc.property(
       wireMessage.filter((message) => !isFirstFrame(message)),
       (message) => {
@@ -191,8 +191,8 @@ test("encodeFrameParts: packs small frames next to each other in a buffer, witho
   }
 });
 
-test("encodeEventsOnce: frames that carry the same watch events share the encoded bytes", () => {
-  fc.assert(
+test("encodeEventsOnce: frames that carry the same watch events share the encoded bytes", async () => {
+  await fc.assert(
     fc.property(messagesByType.WatchEvents, (generated) => {
       const message = { ...generated, events: [...generated.events] };
       const frame = Buffer.from(encodeFrame(message));

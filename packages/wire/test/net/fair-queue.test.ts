@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { FairQueue } from "../../src/net/fair-queue.ts";
 
 interface Job {
@@ -15,7 +15,7 @@ const anyJob = fc.constantFrom(...JOBS);
 const keyOf = (job: Job): unknown => job.owner ?? job;
 const unscheduled = (): FairQueue<Job> => new FairQueue({ soon: () => assert.fail() }, assert.fail);
 
-test("FairQueue: random operations match a round-robin reference model", () => {
+test("FairQueue: random operations match a round-robin reference model", async () => {
   const kinds = fc.constantFrom("add", "add", "add", "take", "takeReady", "drop");
   const property = fc.property(fc.array(fc.tuple(kinds, anyJob), { minLength: 60 }), (steps) => {
     const queue = unscheduled();
@@ -46,10 +46,10 @@ test("FairQueue: random operations match a round-robin reference model", () => {
       assert.equal(queue.size, waiting.length);
     }
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
-test("FairQueue: when every job is requeued after running, each job owner gets exactly one turn per round", () => {
+test("FairQueue: when every job is requeued after running, each job owner gets exactly one turn per round", async () => {
   const property = fc.property(fc.array(anyJob, { minLength: 1 }), (jobs) => {
     const queue = unscheduled();
     for (const job of jobs) queue.add(job, job.owner);
@@ -61,7 +61,7 @@ test("FairQueue: when every job is requeued after running, each job owner gets e
     }
     assert.deepEqual(served, [...cycle, ...cycle, ...cycle]);
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
 test("FairQueue: processes its jobs at most once per event loop iteration", () => {

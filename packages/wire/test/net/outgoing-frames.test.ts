@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { OutgoingFrames } from "../../src/net/flow/outgoing-frames.ts";
 
@@ -24,12 +24,12 @@ test("OutgoingFrames: coalesces adjacent small frames in order, without copying 
   assert.deepEqual(outgoing.take(), []);
 });
 
-test("OutgoingFrames: take() returns the queued bytes in order, for any sequence of calls and any size limit", () => {
+test("OutgoingFrames: take() returns the queued bytes in order, for any sequence of calls and any size limit", async () => {
   const step = fc.record({
     frameBytes: fc.nat(5000),
     takenBytes: fc.integer({ min: 1, max: 4000 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const outgoing = new OutgoingFrames();
       const added: Uint8Array[] = [];

@@ -12,10 +12,10 @@ import {
   visibleLines,
   visibleText,
 } from "@quorate/wire/text";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
-test("textOfBytes: any byte sequence can be converted to a string and back without loss", () => {
-  fc.assert(
+test("textOfBytes: any byte sequence can be converted to a string and back without loss", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 12 }), (bytes) => {
       assert.deepEqual(Buffer.from(bytesOfText(textOfBytes(bytes)) ?? []), Buffer.from(bytes));
     }),
