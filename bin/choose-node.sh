@@ -12,7 +12,7 @@ is_usable() {
   [ -x "$1" ] || return 1
   node_reply=$("$1" --version 2>/dev/null </dev/null)
   case $node_reply in
-    v2[4-9].* | v[3-9][0-9].* | v[1-9][0-9][0-9].*) return 0 ;;
+    v2[6-9].* | v[3-9][0-9].* | v[1-9][0-9][0-9].*) return 0 ;;
   esac
   return 1
 }
@@ -20,7 +20,7 @@ is_usable() {
 if [ -n "${QUORATE_NODEJS:-}" ]; then
   command -v "$QUORATE_NODEJS" >/dev/null && exec "$QUORATE_NODEJS" $node_flags "$0" "$@"
   printf 'error: QUORATE_NODEJS names no program: %s\n' "$QUORATE_NODEJS" >&2
-  echo "  try:  set it to the path of Node.js 24 or newer, or unset it" >&2
+  echo "  try:  set it to the path of Node.js 26 or newer, or unset it" >&2
   exit 127
 fi
 
@@ -67,9 +67,9 @@ if [ -z "$machine_node" ]; then
   echo "error: quorate finds no Node.js" >&2
   if command -v node >/dev/null; then
     printf '  why:  the one on the PATH does not run: %s\n' "$(node --version 2>&1 </dev/null)" >&2
-    echo "        On Debian and Ubuntu, Node.js 25 and newer need the package libatomic1." >&2
+    echo "        On Debian and Ubuntu, Node.js needs the package libatomic1." >&2
   fi
-  echo "  try:  put Node.js 24 or newer on the PATH, or set QUORATE_NODEJS to its path" >&2
+  echo "  try:  put Node.js 26 or newer on the PATH, or set QUORATE_NODEJS to its path" >&2
   exit 127
 fi
 # Standard input belongs to the command.

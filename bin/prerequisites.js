@@ -1,6 +1,6 @@
-// What the pinned Node.js needs of the system. A clone's setup uses this too, on Node.js 20.
+// What the pinned Node.js needs of the system. A clone's setup uses this too.
 
-export const INSTALL_NODE = "install Node.js 24 or newer, or set QUORATE_NODEJS to the path of one";
+export const INSTALL_NODE = "install Node.js 26 or newer, or set QUORATE_NODEJS to the path of one";
 
 /** The libraries that a minimal system may lack, and their packages for apt and dnf. */
 const LIBRARIES = [
@@ -28,6 +28,6 @@ export function suggestRemedy(failure) {
   return [
     `sudo apt-get install ${missing.apt}`,
     `or, on Fedora and RHEL: sudo dnf install ${missing.dnf}`,
-    "or set QUORATE_NODEJS to the path of a Node.js 24 or newer that runs here",
+    "or set QUORATE_NODEJS to the path of a Node.js 26 or newer that runs here",
   ].join("\n        ");
 }

@@ -36,8 +36,7 @@ after(async () => {
 const endpoint = cluster.endpoints.join().replace("127.0.0.1", "localhost");
 
 const RUNTIMES: Readonly<Record<string, Command>> = {
-  "Node.js 20.0": [node("oldest")],
-  "Node.js 20": [node("old")],
+  "Node.js 26.0": [node("least")],
   "the pinned Node.js": [process.execPath],
   Bun: [tool("bun")],
   Deno: [tool("deno"), "run", "--allow-all"],
@@ -83,15 +82,15 @@ test("publint and attw find no fault in either package", async () => {
   }
 });
 
-test("on a machine with Node.js 20 the command downloads its own once, and leaves the project's", async () => {
+test("on a machine with an older Node.js the command downloads its own once, and leaves the project's", async () => {
   assert.equal(existsSync(join(project.folder, "node_modules/.bin/node")), false);
   const version: Command = ["node_modules/.bin/quorate", "version"];
   // The download needs the user's registry and proxy.
   const settings = Object.entries(USER_ENVIRONMENT).filter(([name]) => !name.startsWith("QUORATE"));
-  const first = await project.run(version, node("oldest"), Object.fromEntries(settings));
+  const first = await project.run(version, node("old"), Object.fromEntries(settings));
   assert.equal(first.code, 0, first.output);
   assert.match(first.output, /Downloading Node\.js/u);
-  const again = await assertSucceeds(version, node("oldest"));
+  const again = await assertSucceeds(version, node("old"));
   assert.doesNotMatch(again, /Downloading/u);
   assert.ok(again.includes(`Node.js ${process.version}`), again);
 });
@@ -110,14 +109,12 @@ for (const [name, runtime] of Object.entries(RUNTIMES)) {
 
 test("the client works in a minified bundle of either format", async () => {
   for (const format of ["esm", "cjs"]) {
-    assert.equal(await assertSucceeds([node("old"), await bundle(asModule, format)]), "ok\n");
+    assert.equal(await assertSucceeds([node("least"), await bundle(asModule, format)]), "ok\n");
   }
 });
 
-test("quorate/node works on Node.js 24, and with daemons on an older one", async () => {
-  for (const runtime of [node("least"), node("oldest"), node("old")]) {
-    assert.equal(await assertSucceeds([runtime, embedding]), "ok\n");
-  }
+test("quorate/node works on Node.js 26.0", async () => {
+  assert.equal(await assertSucceeds([node("least"), embedding]), "ok\n");
 });
 
 test("a bundled service embeds a node if quorate/node is external, and says so otherwise", async () => {
@@ -130,11 +127,11 @@ test("a bundled service embeds a node if quorate/node is external, and says so o
   }
 });
 
-test("Jest runs the client on Node.js 20, also in jsdom", async () => {
+test("Jest runs the client, also in jsdom", async () => {
   const tests = programs.cjsPrelude("@quorate/client") + programs.clientTests(endpoint, "jest");
   const file = project.write("client.test.js", tests);
-  await assertSucceeds([tool("jest"), file], node("old"));
-  await assertSucceeds([tool("jest"), file, "--env=jsdom"], node("old"));
+  await assertSucceeds([tool("jest"), file], node("least"));
+  await assertSucceeds([tool("jest"), file, "--env=jsdom"], node("least"));
 });
 
 test("Jest runs clusters, in two files of one process", async () => {
@@ -169,12 +166,12 @@ test("Vitest runs the guide's test of a module that needs compiling", async () =
   await assertSucceeds([tool("vitest"), "run", project.write("ledger.spec.ts", tests)]);
 });
 
-test("the testing guide's tests pass under node --test on Node.js 20, and under Vitest", async () => {
+test("the testing guide's tests pass under node --test and under Vitest", async () => {
   const sources = programsOf("docs/guides/testing.md").filter((one) => one.includes("node:test"));
   for (const [at, source] of sources.entries()) {
     await assertSucceeds(
-      [node("old"), "--test", project.write(`guide-${at}.mjs`, source)],
-      node("old"),
+      [node("least"), "--test", project.write(`guide-${at}.mjs`, source)],
+      node("least"),
     );
     const spec = source.replace("node:test", "vitest").replace("t.after", "t.onTestFinished");
     const file = project.write(`guide-${at}.spec.mjs`, spec);

@@ -15,10 +15,10 @@ import { createClusterKey, serializeClusterKey } from "../packages/wire/src/pki/
 import { COUNTER } from "./compatibility/programs.ts";
 import { installNode, Project } from "./compatibility/project.ts";
 
-const OLDEST = "24.0.0";
+const OLDEST = "26.0.0";
 
 /** The oldest and the newest release of each major version that the command accepts. */
-const VERSIONS = [OLDEST, "24.24.0", "25.0.0", "25.9.0", "26.0.0", "26.15.1"];
+const VERSIONS = [OLDEST, "26.15.1"];
 
 const project = new Project();
 after(() => rmSync(project.folder, { recursive: true, force: true }));

@@ -37,8 +37,8 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          # The oldest that a clone supports. The build installs its own Node.js and pnpm.
-          node-version: 20
+          # The build installs its own Node.js and pnpm.
+          node-version: 26
           package-manager-cache: false
       - name: Install the programs without which some tests skip
         if: runner.os == 'Linux'

@@ -24,12 +24,6 @@ export const ErrorOfAnyRealm = {
 };
 
 /**
- * Node.js has `Symbol.asyncDispose` from 20.4 on. On older versions, transpiled `await using` looks
- * for the fallback symbol.
- */
-export const ASYNC_DISPOSE: symbol = Symbol.asyncDispose ?? Symbol.for("Symbol.asyncDispose");
-
-/**
  * `Date.now`, captured before a test can fake it, because issuing and selecting certificates needs
  * the real time.
  */

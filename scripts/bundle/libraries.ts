@@ -13,22 +13,21 @@ import * as hostRealm from "./host-realm.ts";
 
 const HOST_REALM = fileURLToPath(new URL("host-realm.ts", import.meta.url));
 
+/** Also in bin/start.js. */
+const NODE_MAJOR_MIN = 26;
+
 export interface Library {
   readonly name: string;
   readonly source: string;
-  /** The module that replaces `source` before Node.js 24. It has the same exports. */
-  readonly oldNodeSource?: string;
   /** Code that runs before anything is loaded, and throws where the library cannot work. */
   readonly guard?: string;
   readonly plugins?: readonly Plugin[];
 }
 
-const IS_OLD_NODE = "Number.parseInt(process.versions.node, 10) < 24";
-
 /** An older Node.js would fail later without an explanation, or crash when it loads SQLite. */
 export function nodeVersionGuard(name: string): string {
-  const needs = `quorate/${name} needs Node.js 24 or newer, this is `;
-  return `if (${IS_OLD_NODE}) {
+  const needs = `quorate/${name} needs Node.js ${NODE_MAJOR_MIN} or newer, this is `;
+  return `if (Number.parseInt(process.versions.node, 10) < ${NODE_MAJOR_MIN}) {
   throw new Error(${JSON.stringify(needs)} + process.version);
 }\n`;
 }
@@ -56,20 +55,18 @@ const portable: Plugin = {
             (_, names: string, from: string) =>
               `const ${names.replaceAll(" as ", ": ")} = process.getBuiltinModule(${from})`,
           )
-          .replaceAll("[Symbol.asyncDispose]", "[ASYNC_DISPOSE]")
           .replace("import(pathToFileURL(", "importInAnyRealm(pathToFileURL(")
           .replace('import.meta.dirname, "../../../../bin"', '__dirname, "../bin"')
           .replaceAll(
             /import\.meta\.resolve\("#(\w+-thread)"\)/gu,
             'process.getBuiltinModule("node:url").pathToFileURL(__dirname + "/$1.js").href',
           ),
-  // Load built-in modules either way: Node.js before 20.16 lacks `getBuiltinModule`, and an
-  // application's ESM bundle lacks `require`. Use `globalThis`, because a bundled module may shadow
-  // `process`.
+  // An application's ESM bundle lacks `require`. Use `globalThis`, because a bundled module may
+  // shadow `process`.
   renderChunk: (code) =>
     code.replaceAll(
       /\b(?:require|process\.getBuiltinModule)\(("node:[\w/]+")\)/gu,
-      "(globalThis.process.getBuiltinModule?.($1) ?? require($1))",
+      "globalThis.process.getBuiltinModule($1)",
     ),
 };
 
@@ -79,30 +76,21 @@ export async function bundleLibrary(
   common: InputOptions,
   folder: string,
 ): Promise<readonly OutputChunk[]> {
-  const { name, source, oldNodeSource, plugins = [] } = library;
+  const { name, source, plugins = [] } = library;
   const chunk = await bundleCode(library, common, join(folder, `${name}.bundle.cjs`));
-  const chunks = [chunk];
-  let bundle = `require("./${name}.bundle.cjs")`;
-  if (oldNodeSource !== undefined) {
-    const file = `${name}.old.cjs`;
-    chunks.push(
-      await bundleCode({ ...library, source: oldNodeSource }, common, join(folder, file)),
-    );
-    bundle = `${IS_OLD_NODE} ? require("./${file}") : ${bundle}`;
-  }
-  // To import CommonJS, Node.js scans the whole file for its exports. On Node.js 20, scanning the
-  // bundle would take several times as long as loading it, so the bundle is behind this short file.
+  // To import CommonJS, Node.js scans the whole file for its exports, so the bundle is behind
+  // this short file.
   const exported = chunk.exports.map((one) => `exports.${one} = bundle.${one};\n`).join("");
   writeFileSync(
     join(folder, `${name}.cjs`),
-    `"use strict";\nconst bundle = ${bundle};\n${exported}`,
+    `"use strict";\nconst bundle = require("./${name}.bundle.cjs");\n${exported}`,
   );
   const names = chunk.exports.join(", ");
   writeFileSync(join(folder, `${name}.js`), `export { ${names} } from "./${name}.cjs";\n`);
   // CommonJS declarations can be imported from both formats, so both see the same classes.
   writeFileSync(join(folder, `${name}.d.cts`), await bundleTypes(source, common, plugins));
   writeFileSync(join(folder, `${name}.d.ts`), `export * from "./${name}.cjs";\n`);
-  return chunks;
+  return [chunk];
 }
 
 async function bundleCode(

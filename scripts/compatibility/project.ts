@@ -25,11 +25,8 @@ const TOOLS = {
   vitest: "5.1.2",
 };
 
-/**
- * `oldest` and `old` are the first and last releases of Node.js 20, the client's minimum. `least`
- * is the first of Node.js 24, the daemon's minimum.
- */
-const NODES = { oldest: "20.0.0", old: "20.20.2", least: "24.0.0" };
+/** `least` is the oldest that we support. With `old`, the command must download its own. */
+const NODES = { old: "20.0.0", least: "26.0.0" };
 
 /** A program, and the arguments that precede a test's own. */
 export type Command = readonly [program: string, ...args: string[]];

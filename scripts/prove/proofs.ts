@@ -174,7 +174,7 @@ export const PROOFS: readonly Proof[] = [
   {
     name: "package",
     description:
-      "the installed packages work on Node.js 20, Bun and Deno, in Jest and Vitest, and bundled",
+      "the installed packages work on Node.js 26.0, Bun and Deno, in Jest and Vitest, and bundled",
     whole: { minutes: 3, command: ["compatibility.ts"] },
   },
   {

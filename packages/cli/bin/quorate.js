@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 // Runs on any Node with ES modules, so that an old one gets a clear error, not a failed import.
 
-const NODE_MAJOR_MIN = 24;
+const NODE_MAJOR_MIN = 26;
 
 if (Number(process.versions.node.split(".")[0]) < NODE_MAJOR_MIN) {
   process.stderr.write(

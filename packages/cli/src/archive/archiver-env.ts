@@ -99,11 +99,6 @@ function readVariables(path: string): Record<string, string> {
 
 /** Node.js reads the variable only as it starts, which is too early for this file. */
 function trust(path: string): void {
-  if (typeof tls.setDefaultCACertificates !== "function") {
-    throw new CommandError("usage", `${CA_VARIABLE} in a file needs Node.js 24.5 or newer`, {
-      try: ["set it in the environment too"],
-    });
-  }
   const certificates = readText(path).match(/-----BEGIN CERTIFICATE-----[^-]+-----END [^\r\n]+/gu);
   if (certificates === null) {
     throw new CommandError("usage", `${CA_VARIABLE}: ${path} has no certificate in PEM form`);

@@ -42,9 +42,6 @@ function parseProxy(text: string): URL {
       why: ["SOCKS is not supported, and special characters in a password must be percent-encoded"],
     });
   }
-  if (/^24\.[0-4]\./u.test(process.versions.node)) {
-    throw new CommandError("usage", `a proxy needs Node.js 24.5 or newer, not ${process.version}`);
-  }
   return url;
 }
 

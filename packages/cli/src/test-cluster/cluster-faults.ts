@@ -56,10 +56,6 @@ export class ClusterFaults {
     return daemon.id;
   }
 
-  async shutDown(idOrRole: string): Promise<void> {
-    await (await this.#resolveDaemon(idOrRole)).shutDown();
-  }
-
   async restart(idOrRole: string): Promise<string> {
     const daemon = await this.#resolveDaemon(idOrRole);
     await daemon.shutDown();

@@ -416,16 +416,6 @@ test("S3: a 403 that arrives during a large upload fails the upload", async (t) 
   await assert.rejects(target.put("a", Buffer.alloc(8_000_000)), { failure: "denied" });
 });
 
-test("S3: HTTPS_PROXY is rejected on a Node.js version that would ignore it", async (t) => {
-  const { node } = process.versions;
-  Object.defineProperty(process.versions, "node", { value: "24.4.1" });
-  t.after(() => Object.defineProperty(process.versions, "node", { value: node }));
-  await assert.rejects(
-    readS3Settings("s3://abc", { ...KEYS, HTTPS_PROXY: "p.example" }),
-    /24\.5 or newer/u,
-  );
-});
-
 test("trailing slashes are removed from an S3 archive location", () => {
   assert.equal(resolveArchive("s3://abc/d//"), "s3://abc/d");
 });

@@ -138,15 +138,15 @@ test("launcher: prefers QUORATE_NODEJS, then a Node.js in node_modules, then the
   const machine = await Machine.prepare(context);
   machine.write(`.cache/quorate/node-${VERSION}/${PACKAGE}/bin/node`, fakeNode("kept", VERSION));
   assert.deepEqual(await machine.quorate(), ranOn("kept"));
-  machine.write("path/node", fakeNode("machine", "24.0.0"));
+  machine.write("path/node", fakeNode("machine", "26.0.0"));
   const beside = `node_modules/${PACKAGE}/bin/node`;
-  for (const unusable of [MISSING_LOADER, fakeNode("beside", "23.11.0")]) {
+  for (const unusable of [MISSING_LOADER, fakeNode("beside", "25.9.0")]) {
     machine.write(beside, unusable);
     assert.deepEqual(await machine.quorate(), ranOn("machine"));
   }
   machine.write(beside, fakeNode("beside", "100.0.0"));
   assert.deepEqual(await machine.quorate(), ranOn("beside"));
-  const named = machine.write("named", fakeNode("named", "24.0.0"));
+  const named = machine.write("named", fakeNode("named", "26.0.0"));
   assert.deepEqual(await machine.quorate({ QUORATE_NODEJS: named }), ranOn("named"));
   const { code, errors } = await machine.quorate({ QUORATE_NODEJS: `${named}-not` });
   assert.equal(code, 127);
@@ -158,7 +158,7 @@ test("launcher: skips a broken Node.js on the PATH, or reports the error if ther
   const machine = await Machine.prepare(context);
   const broken = dirname(machine.write("node_modules/.bin/node", MISSING_LIBRARY));
   fs.symlinkSync("/bin/sh", join(broken, "sh"));
-  const working = dirname(machine.write("path/node", fakeNode("machine", "24.0.0")));
+  const working = dirname(machine.write("path/node", fakeNode("machine", "26.0.0")));
   assert.deepEqual(await machine.quorate({ PATH: `${broken}:${working}` }), ranOn("machine"));
   const { code, errors } = await machine.quorate({ PATH: broken });
   assert.equal(code, 127);

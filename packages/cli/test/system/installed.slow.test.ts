@@ -167,7 +167,7 @@ test("installed package: @quorate/client takes under 1 MB of disk, and has no na
   ];
   const inDist = built.map((name) => `dist/${name}`);
   assert.deepEqual(files, ["LICENSE", "README.md", "dist", ...inDist, "package.json"]);
-  // Node.js 20 scans this file at every `import`, at a multiple of the cost of loading it.
+  // Node.js scans this file at every `import`.
   assert.ok(statSync(join(clientHome, "dist/client.cjs")).size < 4096);
   const sizes = files.map((file) => Math.ceil(statSync(join(clientHome, file)).size / 4096) * 4096);
   assert.ok(sizes.reduce((sum, size) => sum + size) < 1_000_000, sizes.join(" + "));
@@ -211,18 +211,13 @@ const hasHttp2 = () => process.moduleLoadList.includes("NativeModule http2");
   assert.equal(String(said), "false b\n");
 });
 
-test("installed package: features that need Node.js 24 fail with a clear error on an older version", () => {
-  const old = 'Object.defineProperty(process.versions, "node", { value: "22.13.0" });';
-  for (const [name, use] of Object.entries({
-    startNode: 'await (await import("quorate/node")).startNode({});',
-    "the option application":
-      'await (await import("quorate/node")).startCluster({ application() {} });',
-    "quorate/replay": 'await import("quorate/replay");',
-  })) {
-    const program = writeProgram("old.js", old + use);
+test("installed package: the libraries that run nodes fail with a clear error on an older Node.js", () => {
+  const old = 'Object.defineProperty(process.versions, "node", { value: "25.9.0" });';
+  for (const name of ["quorate/node", "quorate/replay"]) {
+    const program = writeProgram("old.js", `${old} await import("${name}");`);
     const { status, stderr } = spawnSync(process.execPath, [program], { encoding: "utf8" });
     assert.equal(status, 1);
-    assert.ok(stderr.includes(`\nError: ${name} needs Node.js 24 or newer, this is v`), stderr);
+    assert.ok(stderr.includes(`\nError: ${name} needs Node.js 26 or newer, this is v`), stderr);
   }
 });
 

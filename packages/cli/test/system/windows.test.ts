@@ -60,16 +60,13 @@ test("Windows: every way to start a node from the library advises using WSL", (t
   const dataDirectory = join(temporaryFolder(t), "n1");
   const node = { id: "n1", members: { n1: "127.0.0.1:1" }, dataDirectory };
   const program = `
-    import * as current from "quorate/node";
-    import * as beforeNode24 from "./packages/node/src/embedding/old-node.ts";
-    for (const { startCluster, startNode } of [current, beforeNode24]) {
-      const report = (error) => console.log(error.message);
-      await startCluster().catch(report);
-      await startCluster({ daemons: true }).catch(report);
-      await startNode(${JSON.stringify(node)}).catch(report);
-    }`;
+    import { startCluster, startNode } from "quorate/node";
+    const report = (error) => console.log(error.message);
+    await startCluster().catch(report);
+    await startCluster({ daemons: true }).catch(report);
+    await startNode(${JSON.stringify(node)}).catch(report);`;
   const args = ["--conditions=@quorate/source", "--input-type=module", "-e", program];
   const { stdout, stderr } = run(process.execPath, args);
-  assert.match(stdout, /^(?:.*inside WSL\n){6}$/u, stderr);
+  assert.match(stdout, /^(?:.*inside WSL\n){3}$/u, stderr);
   assert.equal(existsSync(dataDirectory), false);
 });

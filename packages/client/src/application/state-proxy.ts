@@ -159,8 +159,6 @@ function collectionMethods(
     },
   };
   if (target instanceof Set) return Object.assign(methods, { add: (key: unknown) => set(key) });
-  // Only newer versions of Node.js have this Map method. Always provide it, so that a handler
-  // behaves the same on every member.
   const getOrInsertComputed = (key: unknown, create: (key: unknown) => unknown): unknown => {
     // A Map stores -0 as 0.
     if (!target.has(key)) set(key, create(key === 0 ? 0 : key));

@@ -5,7 +5,6 @@ import type {
   ReadBackupReply,
 } from "@quorate/wire";
 import { BackupDecoder, type BackupSummary, storeBackupFile } from "@quorate/wire/backup";
-import { deferred } from "@quorate/wire/net";
 import type { ClientCalls } from "../connection/client-calls.ts";
 import { endpointArgument } from "../arguments/endpoint-argument.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";
@@ -404,7 +403,7 @@ class BackupTransfer {
   async #withIdleTimeout(reading: Promise<ReadBackupReply>): Promise<ReadBackupReply> {
     const { nodes, platform } = this.#calls.context;
     const { timeoutMs } = this.#limits;
-    const idleTimeout = deferred<never>();
+    const idleTimeout = Promise.withResolvers<never>();
     const check = (): void => {
       const leftMs = timeoutMs - nodes.link(this.endpoint).idleMs("ReadBackup");
       const message = `${this.endpoint} has sent no part of the backup for ${Math.round(timeoutMs)} ms`;

@@ -1,4 +1,4 @@
-import { deferred, type NetworkStack } from "@quorate/wire/net";
+import type { NetworkStack } from "@quorate/wire/net";
 import { type SessionOperation, type SessionReply, pacedMs } from "@quorate/wire";
 import { Call, type CallContext, type CallOwner, type CallSpec } from "./call.ts";
 import { type CallRequest, callRequest, LeaderStalledError } from "./call-request.ts";
@@ -336,7 +336,7 @@ export class CallRunner {
     limits: RequestLimits,
     request: CallRequest<Result>,
   ): StartedCall<Result> {
-    const { promise, resolve, reject } = deferred<Result>();
+    const { promise, resolve, reject } = Promise.withResolvers<Result>();
     const trace = hasRequestSubscribers() ? this.#trace(request) : null;
     const owner = {
       done: (result: Result): void => {

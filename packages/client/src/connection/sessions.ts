@@ -1,4 +1,4 @@
-import { deferred, type NetworkStack, type StackTimer } from "@quorate/wire/net";
+import type { NetworkStack, StackTimer } from "@quorate/wire/net";
 import type { SessionOperation } from "@quorate/wire";
 import { addAbortListener, removeAbortListener } from "../runtime/abort-listeners.ts";
 import { setLongTimeout, atDeadline } from "../runtime/long-timer.ts";
@@ -166,7 +166,7 @@ export class Sessions {
 
   #queueForSlot(isCommand: boolean, limits: () => RequestLimits): Promise<WriteSlot> {
     const { timeoutMs, signal } = limits();
-    const { promise, resolve, reject } = deferred<WriteSlot>();
+    const { promise, resolve, reject } = Promise.withResolvers<WriteSlot>();
     const waiter: Waiter = { isCommand, limits, resolve, reject };
     const fail = (code: "timeout" | "canceled", message: string): void => {
       this.#storeWaiters.delete(waiter);

@@ -1,4 +1,4 @@
-import { deferred, type NetworkStack } from "@quorate/wire/net";
+import type { NetworkStack } from "@quorate/wire/net";
 import { addAbortListener, removeAbortListener } from "../runtime/abort-listeners.ts";
 import type { Interruptible } from "./in-flight-calls.ts";
 import { atExtendableDeadline } from "../runtime/long-timer.ts";
@@ -44,7 +44,7 @@ export class SharedCall<Result> {
     const { signal } = limits;
     const timeoutMs = (): number => effectiveTimeoutMs(limits);
     const { call, promise } = this.#started;
-    const { promise: gaveUp, reject } = deferred<never>();
+    const { promise: gaveUp, reject } = Promise.withResolvers<never>();
     const onAbort = (): void => reject(canceledError());
     const timer = atExtendableDeadline(this.#stack, timeoutMs, () =>
       reject(call.timeoutError(timeoutMs())),

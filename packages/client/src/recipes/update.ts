@@ -1,4 +1,3 @@
-import { deferred } from "@quorate/wire/net";
 import type { PassedOptions } from "../arguments/options-argument.ts";
 import type { ClientDependencies } from "../locks/holder.ts";
 import { compare } from "../store/compare.ts";
@@ -71,7 +70,7 @@ async function runOnce<Result>(
     return new Conflict("conflict", key);
   }
   const { value, result } = changeResult;
-  const pendingCommit = deferred<boolean>();
+  const pendingCommit = Promise.withResolvers<boolean>();
   const nextBaseState = {
     found: uncommittedRecord(key, { value, lease: null }),
     pendingCommit: pendingCommit.promise,

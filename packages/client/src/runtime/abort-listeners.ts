@@ -1,7 +1,6 @@
 /*
- * Node.js 20 warns of a leak when a signal has more than ten listeners, and programs pass one
- * signal to many calls. So all calls share one listener per signal. That avoids the warning without
- * changing the listener limit of the program's signal.
+ * Programs pass one signal to many calls, and a signal searches its listeners at each change, or
+ * warns of a leak beyond its limit. So all calls share one listener per signal.
  */
 import { setMaxListeners } from "node:events";
 import { bindToCurrentAsyncContext } from "./async-context.ts";

@@ -1,4 +1,3 @@
-import { type Deferred, deferred } from "@quorate/wire/net";
 import { rejectionForCaller } from "./caller-stack.ts";
 
 /** A value and its approximate size in memory. */
@@ -46,7 +45,7 @@ class Fifo<Item> {
 /** Buffers a stream's values for a `for await` loop, and queues the loop's pending reads. */
 export class ValueQueue<Value> {
   #values = new Fifo<Queued<Value>>();
-  readonly #waitingReaders = new Fifo<Deferred<IteratorResult<Value, undefined>>>();
+  readonly #waitingReaders = new Fifo<PromiseWithResolvers<IteratorResult<Value, undefined>>>();
   #bytes = 0;
   #error: Error | null = null;
   #hasEnded = false;
@@ -88,7 +87,7 @@ export class ValueQueue<Value> {
       return Promise.resolve({ done: false, value: first.value });
     }
     if (this.#hasEnded) return this.#finalResult();
-    const reader = deferred<IteratorResult<Value, undefined>>();
+    const reader = Promise.withResolvers<IteratorResult<Value, undefined>>();
     this.#waitingReaders.add(reader);
     return reader.promise;
   }

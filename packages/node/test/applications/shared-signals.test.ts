@@ -5,8 +5,8 @@ import { test } from "./scene.ts";
 
 const MANY = 12;
 
-/** In Node.js 20 a signal warns at its eleventh listener. In later releases it has no limit. */
-class Node20Controller extends AbortController {
+/** Its signal warns at the eleventh listener, as a program may choose. */
+class LimitedController extends AbortController {
   constructor() {
     super();
     setMaxListeners(10, this.signal);
@@ -17,12 +17,12 @@ function times<Value>(create: (name: string) => Value): Value[] {
   return Array.from({ length: MANY }, (_, at) => create(`name-${at}`));
 }
 
-test("sharing one AbortSignal among many calls causes no listener warning on Node.js 20, and no leak", async (scene) => {
+test("sharing one AbortSignal among many calls causes no listener warning, and no leak", async (scene) => {
   const { endpoints } = await scene.cluster();
   const { client } = scene.program("app", { endpoints });
   const original = AbortController;
   const { mock: warnings } = mock.method(process, "emitWarning", () => undefined);
-  globalThis.AbortController = Node20Controller;
+  globalThis.AbortController = LimitedController;
   const passToCalls = async (signal: AbortSignal): Promise<void> => {
     const calls = times(async (name) => {
       await using _watch = client.watch(name, { signal });

@@ -146,7 +146,6 @@ for (const [state, takeAway] of Object.entries(OUTAGES)) {
       group.begin(false);
     }
     await scene.runFor(GIVE_UP_MS);
-    // With more, Node.js 20 would soon warn of a leak.
     for (const { signal } of groups) assert.equal(getEventListeners(signal, "abort").length, 1);
     for (const group of groups) group.stop();
     await scene.runFor(OUTAGE_MS - GIVE_UP_MS);

@@ -237,12 +237,7 @@ test("typed state machine: a command fails if it deletes a property of a frozen 
 });
 
 test("typed state machine: a Map's getOrInsert methods insert only missing keys, and are rolled back if the command is refused", () => {
-  // The project's types are those of Node.js 24, which lacks these methods.
-  type NewerMap = Map<string, string[]> & {
-    getOrInsert(key: string, value: string[]): string[];
-    getOrInsertComputed(key: string, create: (key: string) => string[]): string[];
-  };
-  const { run } = createMember({ map: new Map() as NewerMap });
+  const { run } = createMember({ map: new Map<string, string[]>() });
   run(({ map }) => map.getOrInsert("a", []).push("first"));
   run(({ map }) => map.getOrInsertComputed("a", () => assert.fail()).push("second"));
   run(({ map }) => map.getOrInsertComputed("b", (key) => [key]));

@@ -7,7 +7,7 @@ import {
   RefusalError,
 } from "@quorate/client/lib";
 import { z } from "zod";
-import { testStateMachine } from "../../src/embedding/old-node.ts";
+import { testStateMachine } from "../../src/embedding/index.ts";
 
 const REPOSITORY_URL = new URL("../../../../", import.meta.url);
 

@@ -118,15 +118,6 @@ test("a password's length is bounded (security rule 11)", async () => {
   assert.equal(await codeOf(""), "invalid");
 });
 
-test("passwords: on a Node.js without argon2, the login error names the required version", async () => {
-  const { check } = setUp();
-  const { argon2 } = crypto;
-  Reflect.deleteProperty(crypto, "argon2");
-  const login = check("right");
-  crypto.argon2 = argon2;
-  assert.match(JSON.stringify(await login), /"invalid".*passwords need Node\.js 24\.7/u);
-});
-
 test("passwords are hashed one at a time, and a flood of logins from one address does not starve other addresses (security rule 11)", () => {
   const queue = new HashQueue({ soon: (fn) => fn() });
   const [started, rejected]: [string[], string[]] = [[], []];

@@ -92,14 +92,13 @@ test("startCluster: daemons accept the same options as embedded nodes, and repor
   );
 });
 
-test("startCluster: killing the test process with SIGKILL leaves no daemons or files behind (Node.js older than 24)", async () => {
-  const program = `Object.defineProperty(process.versions, "node", { value: "20.0.0" });
+test("startCluster: killing the test process with SIGKILL leaves no daemons or files behind", async () => {
+  const program = `
     const cluster = await require("quorate/node").startCluster({ size: 1, daemons: true });
     const status = (tries) => cluster.client.status(cluster.endpoints[0]).catch((error) => tries > 0 ? status(tries - 1) : Promise.reject(error));
     const { pid, dataDirectory } = await status(60);
     await cluster.pause("n1");
-    const sqlite = Object.keys(require.cache).filter((file) => file.includes("better-sqlite3"));
-    console.log(JSON.stringify({ pid, dataDirectory, sqlite }));`;
+    console.log(JSON.stringify({ pid, dataDirectory }));`;
   const child = killOnExit(
     spawn(process.execPath, ["-e", `(async () => {${program}})()`], {
       cwd: join(import.meta.dirname, "../../../.."),
@@ -108,14 +107,12 @@ test("startCluster: killing the test process with SIGKILL leaves no daemons or f
     }),
   );
   const [line] = (await once(child.stdout, "data")) as [Buffer];
-  const { pid, dataDirectory, sqlite } = JSON.parse(String(line)) as {
+  const { pid, dataDirectory } = JSON.parse(String(line)) as {
     pid: number;
     dataDirectory: string;
-    sqlite: string[];
   };
   assert.ok(child.pid !== undefined && existsSync(dataDirectory));
   process.kill(-child.pid, "SIGKILL");
-  assert.deepEqual(sqlite, []);
   await until("the folder is deleted", () => !existsSync(dirname(dataDirectory)));
   assert.throws(() => process.kill(pid, 0), { code: "ESRCH" });
 });

@@ -1,5 +1,4 @@
 import { ConnectionError } from "../net/connection-error.ts";
-import { deferred } from "../net/deferred.ts";
 import type { Dialer } from "../net/dialer.ts";
 import type { NetworkStack } from "../net/network-stack.ts";
 import type { ClientReply } from "../protocol/requests/index.ts";
@@ -63,7 +62,7 @@ export async function askNode<Q extends NodeRequest>(
     kind: "closed" | "timeout" | "protocol",
     message: string,
   ): ConnectionError => new ConnectionError(kind, address, { message, accepted: true });
-  const outcome = deferred<ClientReply | ConnectionError>();
+  const outcome = Promise.withResolvers<ClientReply | ConnectionError>();
   const dialing = dialer.dial({
     address,
     hello: localHello,

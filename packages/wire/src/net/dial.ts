@@ -8,7 +8,6 @@ import { type Address, parseAddress } from "./address.ts";
 import { afterTurns } from "./after-turns.ts";
 import { ConnectionError } from "./connection-error.ts";
 import { Connection, type ConnectionHandlers } from "./connection.ts";
-import { deferred } from "./deferred.ts";
 import { FramedSocket, QUEUE_MAX_BYTES } from "./framed-socket.ts";
 import type { KeepAliveOptions } from "./flow/keep-alive.ts";
 import { HostNameDial } from "./host-name-dial.ts";
@@ -122,7 +121,7 @@ function dialOnce(
   tls: TlsSetup | null,
   onAccepted?: () => void,
 ): Dialing {
-  const { promise, resolve, reject } = deferred<Connection>();
+  const { promise, resolve, reject } = Promise.withResolvers<Connection>();
   // A caller that cancels need not handle the rejection.
   promise.catch(() => undefined);
   let settled = false;

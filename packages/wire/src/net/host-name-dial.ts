@@ -1,6 +1,5 @@
 import { ConnectionError, type ConnectionErrorKind } from "./connection-error.ts";
 import type { Connection } from "./connection.ts";
-import { deferred } from "./deferred.ts";
 import type { HostResolver, Resolution } from "./host-resolver.ts";
 import type { NetworkStack, StackTimer } from "./network-stack.ts";
 
@@ -54,7 +53,7 @@ export interface HostNameDialOptions {
  */
 export class HostNameDial {
   readonly #options: HostNameDialOptions;
-  readonly #outcome = deferred<Connection>();
+  readonly #outcome = Promise.withResolvers<Connection>();
   readonly #attempts = new Map<string, Attempt>();
   readonly #failures: Failure[] = [];
   #remainingIps: string[] = [];

@@ -1,7 +1,6 @@
 import { createServer, type Server, type Socket } from "node:net";
 
 import type { Address } from "./address.ts";
-import { deferred } from "./deferred.ts";
 import type { ServerEvents, ServerOptions, StreamServer } from "./network-stack.ts";
 import { TlsAcceptor, tlsModule } from "./tls/system-tls.ts";
 
@@ -41,7 +40,7 @@ export class SystemServer implements StreamServer {
   }
 
   async listen({ host, port }: Address): Promise<number> {
-    const { promise, resolve, reject } = deferred<void>();
+    const { promise, resolve, reject } = Promise.withResolvers<void>();
     this.#server.once("error", reject);
     this.#server.listen({ host, port, backlog: BACKLOG }, resolve);
     await promise;
@@ -53,7 +52,7 @@ export class SystemServer implements StreamServer {
   }
 
   close(): Promise<void> {
-    const { promise, resolve } = deferred<void>();
+    const { promise, resolve } = Promise.withResolvers<void>();
     this.#server.close(() => resolve());
     return promise;
   }

@@ -23,13 +23,6 @@ const PHC_HASH_PATTERN =
 /** Checked in place of a missing hash, so that the time taken does not show which users exist. */
 const DUMMY_HASH = formatPhcHash(DEFAULT_COST, Buffer.alloc(SALT_BYTES), Buffer.alloc(TAG_BYTES));
 
-/** Why this process cannot hash passwords, or null if it can. */
-export function checkArgon2Support(): string | null {
-  return "argon2" in crypto
-    ? null
-    : `passwords need Node.js 24.7 or later, and this node runs on ${process.version}: upgrade it, or use certificates`;
-}
-
 /** Hashes with a random salt, on a thread of libuv's pool. */
 export async function hashPassword(password: string): Promise<string> {
   const salt = crypto.randomBytes(SALT_BYTES);

@@ -5,7 +5,7 @@ import type { Clock } from "../../ports/clock.ts";
 import type { Refusal } from "../refusal.ts";
 import { FailureBudget } from "./failure-budget.ts";
 import { HashQueue } from "./hash-queue.ts";
-import { hashPassword, verifyPassword, checkArgon2Support } from "./password-hash.ts";
+import { hashPassword, verifyPassword } from "./password-hash.ts";
 import { sourceKey } from "./source-key.ts";
 
 /**
@@ -155,6 +155,5 @@ function validatePassword(password: string): Refusal | null {
   if (Buffer.byteLength(password) > PASSWORD_MAX_BYTES) {
     return { code: "tooLarge", message: `a password has at most ${PASSWORD_MAX_BYTES} bytes` };
   }
-  const message = checkArgon2Support();
-  return message === null ? null : { code: "invalid", message };
+  return null;
 }
