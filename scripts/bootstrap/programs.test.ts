@@ -37,11 +37,11 @@ function makeClone(t: TestContext) {
 test("setup: a fallback Node.js is used only while the pinned Node.js version cannot run", (t) => {
   const { root, write, node } = makeClone(t);
   write(PINNED, NO_LOADER);
-  const suitable = write("new/node", working(24));
+  const suitable = write("new/node", working(26));
   const PATH = `${dirname(write("old/node", working(23)))}:${dirname(suitable)}`;
   assert.match(linkNode(root, { PATH }) ?? "", /Using .*new\/node/u);
   assert.equal(fs.realpathSync(node), suitable);
-  const named = write("named", working(24));
+  const named = write("named", working(26));
   linkNode(root, { PATH, QUORATE_NODEJS: named });
   assert.equal(fs.realpathSync(node), named);
   const pinned = write(PINNED, working(26));
@@ -55,7 +55,7 @@ test("setup: without a usable Node.js, the error says what is missing and no sym
   for (const [program, remedy] of [
     [failing("libatomic.so.1: cannot open shared object file"), /install libatomic1/u],
     [failing("libstdc++.so.6: version 'GLIBCXX_3.4.21' not found"), /glibc 2\.34/u],
-    [NO_LOADER, /install Node\.js 24/u],
+    [NO_LOADER, /install Node\.js 26/u],
   ] as const) {
     write(PINNED, working(26));
     linkNode(root, {});

@@ -27,7 +27,7 @@ test("commands page: each command lists only its own arguments and flags, and hi
   assert.match(page, /^`<user> \[--password-stdin\]`: Change a user's password\.$/mu);
   assert.deepEqual(termsOf("quorate lock"), ["name", "command", "--ttl", "--wait", "--grace"]);
   assert.deepEqual(termsOf("quorate user passwd"), ["--password-stdin", "--no-password"]);
-  assert.deepEqual(termsOf("quorate ls"), ["--key-base64", "prefix"]);
+  assert.deepEqual(termsOf("quorate ls"), ["--key-base64", "prefix", "--depth", "--sizes"]);
   assert.equal(page.match(/^- `--key-base64`: /gmu)?.length, 1);
   assert.doesNotMatch(page, /\(default: \)/u);
   assert.doesNotMatch(page, /^#+ quorate complete$/mu);

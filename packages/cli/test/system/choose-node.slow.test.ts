@@ -130,7 +130,7 @@ function assertRefused({ code, output, errors }: Ended, why: RegExp): void {
   assert.match(errors, why);
   assert.match(
     errors,
-    /^error: quorate needs Node\.js 24 or newer.*\n {2}try: .*QUORATE_NODEJS/msu,
+    /^error: quorate needs Node\.js 26 or newer.*\n {2}try: .*QUORATE_NODEJS/msu,
   );
 }
 

@@ -104,6 +104,7 @@ for (const fault of ["throws", "missing"] as const) {
       timerFailures: 5,
       timerRefusals: 0,
       handlerFailures: fault === "throws" ? 5 : 0,
+      ...(fault === "missing" ? { missingCommands: ["ring"] } : {}),
     });
     await cluster.restart(cluster.hosts);
     assert.equal(activityOf(cluster)?.postponedTimers, 1);
