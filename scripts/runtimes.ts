@@ -1,6 +1,6 @@
 /**
  * Runs clusters of the installed package on each supported Node.js, which it downloads. The
- * arguments are versions, or `oldest`. Without any, it tries all of {@link VERSIONS}.
+ * arguments are versions. Without any, it tries all of {@link VERSIONS}.
  */
 import "@quorate/testkit/private-environment";
 import assert from "node:assert/strict";
@@ -15,10 +15,8 @@ import { createClusterKey, serializeClusterKey } from "../packages/wire/src/pki/
 import { COUNTER } from "./compatibility/programs.ts";
 import { installNode, Project } from "./compatibility/project.ts";
 
-const OLDEST = "26.0.0";
-
 /** The oldest and the newest release of each major version that the command accepts. */
-const VERSIONS = [OLDEST, "26.15.1"];
+const VERSIONS = ["26.0.0", "26.15.1"];
 
 const project = new Project();
 after(() => rmSync(project.folder, { recursive: true, force: true }));
@@ -133,7 +131,7 @@ async function proveSecureDaemons(t: TestContext, node: string, version: string)
   assert.equal(await quorate("get", "d"), value);
 }
 
-const chosen = process.argv.slice(2).map((name) => (name === "oldest" ? OLDEST : name));
+const chosen = process.argv.slice(2);
 for (const version of chosen.length > 0 ? chosen : VERSIONS) {
   test(`Node.js ${version}`, async (t) => {
     const node = installNode(version);

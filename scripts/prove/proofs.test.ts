@@ -17,11 +17,11 @@ test("the scheduled CI workflow has a job for every verification suite", () => {
   );
 });
 
-test("the limits of all parts add up to five minutes at most", () => {
+test("the limits of all parts add up to two and a half minutes at most", () => {
   const parts = PROOFS.flatMap(({ part }) => part ?? []);
   const together = Math.max(...parts.map((one) => (one.cores === undefined ? 0 : one.minutes)));
   const alone = parts.reduce((sum, one) => sum + (one.cores === undefined ? one.minutes : 0), 0);
-  assert.ok(together + alone <= 5, `${together} + ${alone} minutes`);
+  assert.ok(together + alone <= 2.5, `${together} + ${alone} minutes`);
 });
 
 test("the part of the proof bugs draws one planted bug of a file that has many", () => {

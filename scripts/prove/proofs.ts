@@ -68,42 +68,42 @@ export const PLANTED_BUG_TESTS: readonly string[] = (await findTests()).filter(
 );
 
 /** The limit of the parts that share the spare cores. */
-const SHARED_MINUTES = 2.7;
+const SHARED_MINUTES = 1.2;
 
 export const PROOFS: readonly Proof[] = [
   {
     name: "simulate",
     description: "1,000 simulated clusters under every fault; all invariants after every event",
     whole: { minutes: 12, command: ["simulate.ts", "--seeds", "1000"] },
-    part: simulatedPart(25),
+    part: simulatedPart(8),
   },
   {
     name: "applications",
     description:
       "simulated programs keep their watches and locks while clusters are rebuilt and restored",
     whole: { minutes: 45, command: ["simulate.ts", "--applications", "--seeds", "300"] },
-    part: simulatedPart(2, "--applications"),
+    part: simulatedPart(1, "--applications"),
   },
   {
     name: "state-machines",
     description:
       "simulated state machines keep each acknowledged effect, while their code changes and nodes fail",
     whole: { minutes: 5, command: ["simulate.ts", "--state-machines", "--seeds", "300"] },
-    part: simulatedPart(3, "--state-machines"),
+    part: simulatedPart(1, "--state-machines"),
   },
   {
     name: "permissions",
     description:
       "simulated users get exactly what the log permits, while permissions change and nodes fail",
     whole: { minutes: 5, command: ["simulate.ts", "--permissions", "--seeds", "300"] },
-    part: simulatedPart(5, "--permissions"),
+    part: simulatedPart(2, "--permissions"),
   },
   {
     name: "etcd-sessions",
     description:
       "simulated clients of etcd's API have each write applied at most once, while nodes fail",
     whole: { minutes: 4, command: ["simulate.ts", "--etcd", "--seeds", "300"] },
-    part: simulatedPart(5, "--etcd"),
+    part: simulatedPart(2, "--etcd"),
   },
   {
     name: "fuzz",
@@ -111,9 +111,9 @@ export const PROOFS: readonly Proof[] = [
       "the parsers of external input survive mutated bytes, at a cost proportional to their size",
     whole: { minutes: 5, command: ["fuzz.ts", "--minutes", "5"] },
     part: {
-      minutes: 0.5,
+      minutes: 0.4,
       endsInTime: true,
-      command: (seed) => ["fuzz.ts", "--minutes", "0.3", "--seed", seed],
+      command: (seed) => ["fuzz.ts", "--minutes", "0.1", "--seed", seed],
     },
   },
   {
@@ -122,11 +122,11 @@ export const PROOFS: readonly Proof[] = [
       "real processes under every fault that this machine allows; the history is checked",
     whole: { minutes: 11, command: ["chaos.ts", "--minutes", "10"] },
     part: {
-      minutes: 2.7,
+      minutes: SHARED_MINUTES,
       cores: "first",
       endsInTime: true,
       // A kind of fault that has not taken effect by then gets up to a minute more.
-      command: (seed) => ["chaos.ts", "--minutes", "1.5", "--seed", seed],
+      command: (seed) => ["chaos.ts", "--minutes", "0.7", "--seed", seed],
     },
   },
   {
@@ -163,7 +163,7 @@ export const PROOFS: readonly Proof[] = [
     description:
       "the tests that have a long form: power cuts, large states, the course's labs, the stories",
     whole: { minutes: 25, command: ["test.ts", "--long", ...LONG_TESTS] },
-    part: { minutes: 0.5, command: (seed) => ["test.ts", "--long", pick(LONG_TESTS, seed)] },
+    part: { minutes: 0.4, command: (seed) => ["test.ts", "--long", pick(LONG_TESTS, seed)] },
   },
   {
     name: "manual",
@@ -181,8 +181,7 @@ export const PROOFS: readonly Proof[] = [
     name: "runtimes",
     description:
       "the installed package runs clusters on the oldest and newest release of each major Node.js",
-    whole: { minutes: 4, command: ["runtimes.ts"] },
-    part: { minutes: 0.7, endsInTime: true, command: () => ["runtimes.ts", "oldest"] },
+    whole: { minutes: 1, command: ["runtimes.ts"] },
   },
   {
     name: "deploy",
@@ -218,7 +217,7 @@ export const PROOFS: readonly Proof[] = [
     description:
       "a test fails for each broken Raft rule, past bug and disabled safeguard of a command",
     whole: { minutes: 14, command: ["mutants.ts"] },
-    part: { minutes: 0.6, command: (seed) => ["mutants.ts", "--random", "5", "--seed", seed] },
+    part: { minutes: 0.4, command: (seed) => ["mutants.ts", "--random", "3", "--seed", seed] },
   },
 ];
 
