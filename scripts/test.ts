@@ -41,7 +41,7 @@ other arguments select. Checks that take longer are proofs: see npm run prove.
 `;
 
 /** Test files at a time. On two cores, more would starve the daemons and fewer would leave one idle. */
-const CONCURRENCY = 5;
+const CONCURRENCY = 4;
 /**
  * Used if the run has few system tests, which mostly wait. Each extra process must load and
  * optimize all code again.

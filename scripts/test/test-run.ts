@@ -59,7 +59,7 @@ export class TestRun {
   /**
    * Runs the files in order, `concurrency` at a time. Each worker first runs isolated files, each
    * in its own process, and then starts a shared process for the rest, so no worker waits for
-   * another.
+   * another. Isolated files mostly wait, so one shared process runs beside them from the start.
    */
   async run(
     files: readonly string[],
@@ -74,15 +74,18 @@ export class TestRun {
     );
     const shared = new SharedEvents(others);
     let sharedProcesses = 0;
+    const runShared = async (): Promise<void> => {
+      if (sharedProcesses === Math.min(concurrency, others.length)) return;
+      sharedProcesses += 1;
+      await this.#runProcess(SHARED_PROCESS, [queue.folder], (event) => shared.translate(event));
+    };
     const runWorker = async (): Promise<void> => {
       for (let file = isolated.shift(); file !== undefined; file = isolated.shift()) {
         await this.#runIsolated(file);
       }
-      if (sharedProcesses === others.length) return;
-      sharedProcesses += 1;
-      await this.#runProcess(SHARED_PROCESS, [queue.folder], (event) => shared.translate(event));
+      await runShared();
     };
-    await Promise.all(Array.from({ length: concurrency }, runWorker));
+    await Promise.all([runShared(), ...Array.from({ length: concurrency }, runWorker)]);
 
     this.#add("suites", -shared.suites);
     this.#add("fail", shared.unloadable);

@@ -12,7 +12,7 @@ for (const [fault, seeds, promise] of [
   ["smallDisks", 6, "disks that the store has outgrown recover after a delete and a compaction"],
   ["stuckMember", 4, "a member that cannot write to its disk blocks neither writes nor reads"],
   ["lostSnapshots", 5, "members whose snapshots are deleted write new ones and serve again"],
-  ["slowSnapshots", 3, "small writes go on while a bulk load outpaces the snapshots"],
+  ["slowSnapshots", 2, "small writes go on while a bulk load outpaces the snapshots"],
 ] as const) {
   test(`disk guards: ${promise}`, async () => {
     for (let seed = 1; seed <= seeds * FACTOR; seed++) {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuorateClient, RequestError } from "@quorate/client/lib";
 import type { LinkFault, NodeId } from "@quorate/wire";
-import { eventually } from "@quorate/testkit/eventually";
+import { eventually, until } from "@quorate/testkit/eventually";
 import type { QuorateServer } from "../../src/server/server.ts";
 import { leaderOf, localConfigs, startOne, startServers } from "../server/local-servers.ts";
 import { RawClient } from "../server/raw-client.ts";
@@ -83,15 +83,18 @@ test("SetFaults: a request with an invalid rule or TTL is refused as a whole", a
 
 test("ExpireTimer: the request makes a follower start an election, requires --allow-faults, and is refused by a leader", async (t) => {
   for (const allowFaults of [false, true]) {
-    const [config] = await localConfigs(t, 1);
-    assert.ok(config !== undefined);
-    const server = await startOne(t, { ...config, allowFaults, electionTimeoutMs: 60_000 });
+    // A sole voter would campaign by itself.
+    const settings = { allowFaults, electionTimeoutMs: 60_000 };
+    const configs = await localConfigs(t, 2);
+    const servers = await Promise.all(configs.map((one) => startOne(t, { ...one, ...settings })));
+    const server = servers[0] ?? assert.fail();
     const client = new QuorateClient({ endpoints: [server.listenAddress] });
     t.after(() => client.close());
     const node = client.inspect(server.listenAddress);
     if (allowFaults) {
+      await until("a connection", () => servers.every((one) => one.status().peers[0]?.connected));
       await node.expireTimer();
-      await leaderOf([server]);
+      assert.equal(await leaderOf(servers), server);
     }
     await assert.rejects(
       node.expireTimer(),

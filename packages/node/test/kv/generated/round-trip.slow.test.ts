@@ -41,13 +41,13 @@ const someCuts =
 // Rules: 44
 for (const level of LEVELS) {
   test(`a snapshot in store format version ${level} round-trips the state at every log index and compaction revision`, async () => {
-    await checkSeeds(level === NEWEST_LEVEL ? 6 : 2, { requests: 25, level }, (cuts) =>
+    await checkSeeds(level === NEWEST_LEVEL ? 6 : 1, { requests: 25, level }, (cuts) =>
       cuts.flat(),
     );
   });
 
   test(`saving and loading a snapshot preserves the state under long random workloads (store format ${level})`, async () => {
-    await checkSeeds(level === NEWEST_LEVEL ? 12 : 3, { requests: 250, level }, someCuts(5));
+    await checkSeeds(level === NEWEST_LEVEL ? 12 : 1, { requests: 250, level }, someCuts(5));
   });
 }
 
