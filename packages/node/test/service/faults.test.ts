@@ -92,7 +92,9 @@ test("ExpireTimer: the request makes a follower start an election, requires --al
     t.after(() => client.close());
     const node = client.inspect(server.listenAddress);
     if (allowFaults) {
-      await until("a connection", () => servers.every((one) => one.status().peers[0]?.connected));
+      await until("a connection", () =>
+        servers.every((one) => one.status().peers[0]?.connected === true),
+      );
       await node.expireTimer();
       assert.equal(await leaderOf(servers), server);
     }
