@@ -93,6 +93,8 @@ export interface LeaseView extends Lease {
  */
 export class KvStateMachine implements StateMachine<KvResult> {
   readonly applicationCost: ApplicationCost;
+  /** Set by a node, whose log keeps the applied entries until {@link onLogCompacted}. */
+  hasLog = false;
   #state = new KvState();
   readonly #createClientCommands = (entry: LogEntry): ClientCommands =>
     new ClientCommands(this.#state, entry, this.#requireApplication);
@@ -188,6 +190,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     const state = this.#state;
     assert(entry.index > state.appliedIndex, "an entry was applied twice");
     state.appliedIndex = entry.index;
+    state.versions.sharing.beginEntry(entry.data, this.hasLog);
     const { revision: revisionBefore } = state;
     const { end: changesEndBefore } = state.versions.changes;
     const result = this.#applyCommand(entry);
@@ -220,6 +223,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
    * @param workBudget The work budget of one call. Tests pass a small one to reach every yield point.
    */
   prepare(entry: LogEntry, workBudget?: number): boolean {
+    this.#state.versions.sharing.beginEntry(entry.data, this.hasLog);
     return this.#splitWork.prepare(entry, this.#retainChangesFrom, workBudget);
   }
 
@@ -288,7 +292,16 @@ export class KvStateMachine implements StateMachine<KvResult> {
    * snapshot count.
    */
   get borrowedBytes(): number {
-    return this.#state.versions.borrowedBytes;
+    return this.#state.versions.sharing.borrowedBytes;
+  }
+
+  get uncopiedBytes(): number {
+    return this.#state.versions.sharing.uncopiedBytes;
+  }
+
+  /** Call when the log has discarded the entries that the last {@link snapshot} covers. */
+  onLogCompacted(): void {
+    this.#state.versions.sharing.onLogCompacted();
   }
 
   /** The store's growth since the last snapshot or restore, counting only large key-value pairs. */

@@ -17,6 +17,7 @@ class TakerFixture {
   readonly machine = Object.assign(new TapeMachine(), {
     borrowedBytes: 0,
     grownBytes: 0,
+    uncopiedBytes: 0,
     isFreeing: false,
   });
   readonly taken: number[] = [];
@@ -27,7 +28,7 @@ class TakerFixture {
   hasRoom = true;
   readonly taker: SnapshotTaker;
 
-  constructor(triggerLogBytes = 1000) {
+  constructor(triggerLogBytes = 1000, expectedSnapshotBytes = 0) {
     this.taker = new SnapshotTaker({
       store: new SimSnapshotStore({
         files: this.files,
@@ -40,7 +41,7 @@ class TakerFixture {
         tryReceive: () => false,
         ranOut: assert.fail,
         keepsTrailing: true,
-        expectedSnapshotBytes: 0,
+        expectedSnapshotBytes,
       },
       clock: this.clock,
       random: { below: (exclusiveMax) => exclusiveMax - 1 },
@@ -207,6 +208,30 @@ test("SnapshotTaker: a log at 4 times its limit is compacted, even while the sta
   assert.equal(scene.takingAfter(1, 4 * LIMIT - 100), null);
   scene.machine.grownBytes = 4 * LIMIT;
   assert.equal(scene.takingAfter(2, 100), 2);
+});
+
+test("SnapshotTaker: growth that shares memory with the log lets it reach 8 times its limit", () => {
+  for (const [uncopied, due] of [
+    [1, 5],
+    [8, 8],
+  ] as const) {
+    const scene = new TakerFixture(LIMIT);
+    Object.assign(scene.machine, { grownBytes: 8 * LIMIT, uncopiedBytes: uncopied * LIMIT });
+    assert.equal(scene.takingAfter(1, due * LIMIT - 100), null);
+    assert.equal(scene.takingAfter(2, 100), 2);
+  }
+});
+
+test("SnapshotTaker: overwrites whose copies are deferred do not postpone the snapshot", () => {
+  const scene = new TakerFixture(LIMIT);
+  scene.machine.uncopiedBytes = LIMIT;
+  assert.equal(scene.takingAfter(1, LIMIT), 1);
+});
+
+test("SnapshotTaker: the log may grow by a quarter of the snapshot in progress, even the first", () => {
+  const scene = new TakerFixture(1000, 8 * LIMIT);
+  scene.apply(1, 1000);
+  assert.equal(scene.taker.logGrowth?.allowedSoFarBytes, 2 * LIMIT);
 });
 
 test("SnapshotTaker: a growing state machine does not postpone the snapshot when the user has set the log size limit", () => {

@@ -43,6 +43,11 @@ export class BlockBuilder {
     return at;
   }
 
+  /** The bytes of `view`. Valid until more are reserved. */
+  get bytes(): Uint8Array {
+    return this.#bytes;
+  }
+
   setBytes(at: number, source: Uint8Array): void {
     copyShared(source, this.#bytes, at);
   }

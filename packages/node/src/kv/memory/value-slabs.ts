@@ -29,6 +29,10 @@ const SPARE_MEMORY_FRACTION = 1 / 8;
 const COMPACTION_STEP_MAX_PAIRS = 16;
 /** A compaction step ends once it has copied this many bytes. */
 const COMPACTION_STEP_MAX_BYTES = 32 * 1024;
+/** A smaller value is copied at once, because a borrowed one needs several objects on the heap. */
+const DEFERRED_COPY_MIN_BYTES = 4 * 1024;
+/** Twice a batch of writes, so that the deferred copies outpace the writers. */
+const DEFERRED_COPY_STEP_BYTES = 128 * 1024;
 
 /**
  * A run of `count` consecutive key-value pairs, in the same format as in a slab. The pairs occupy
@@ -64,11 +68,10 @@ interface Slab {
   liveBytes: number;
   isQueuedForCompaction: boolean;
   /**
-   * Null unless the slab's only pair is borrowed. A borrowed pair is not copied into the slab, but
-   * stays in the buffer of its Raft log entry. This field is then a view of the key and value in
-   * that buffer, and `bytes` holds only the header and a copy of the key.
+   * Null unless the slab's only pair has a borrowed value, which stays in the buffer of its Raft log
+   * entry. This field is then a view of that value, and `bytes` holds only the header and the key.
    */
-  borrowedPair: Uint8Array | null;
+  borrowedValue: Uint8Array | null;
 }
 
 /**
@@ -79,6 +82,9 @@ interface Slab {
  * Pairs are appended, never overwritten, and addressed by a number (their location). Once half of a
  * slab's bytes belong to freed (dead) pairs, the slab is compacted in small steps: its live pairs
  * move to the end of the newest slab.
+ *
+ * A value that fills a large buffer is borrowed for good. Other values of a few KiB would keep their
+ * neighbours in memory, so their copy is only deferred until the log has discarded their entries.
  */
 export class ValueSlabs {
   readonly #owner: SlabOwner;
@@ -96,6 +102,15 @@ export class ValueSlabs {
   /** The slabs whose borrowed pairs are included in {@link borrowedBytes}. */
   #borrowingSlabs = new Set<Slab>();
   #borrowedBytes = 0;
+  /** The slabs whose values are included in {@link uncopiedBytes}. */
+  #uncopiedSlabs = new Set<Slab>();
+  #uncopiedBytes = 0;
+  /** The uncopied slabs of the entries that a snapshot covers. Some may have been released. */
+  #coveredSlabs: Slab[] = [];
+  /** Those whose entries the log has discarded. */
+  #slabsToCopy: Slab[] = [];
+  #entryData: Uint8Array | null = null;
+  #isEntryLogged = false;
 
   constructor(owner: SlabOwner) {
     this.#owner = owner;
@@ -114,22 +129,62 @@ export class ValueSlabs {
     return this.#borrowedBytes;
   }
 
-  /**
-   * Resets {@link borrowedBytes}. Call this just before the log discards all its current entries.
-   * The borrowed buffers then belong to the store alone.
-   */
+  /** Like {@link borrowedBytes}, for the pairs whose copy is only deferred. */
+  get uncopiedBytes(): number {
+    return this.#uncopiedBytes;
+  }
+
+  /** Resets {@link borrowedBytes} and {@link uncopiedBytes}. Call this when a snapshot begins. */
   resetBorrowedBytes(): void {
     this.#borrowingSlabs = new Set();
     this.#borrowedBytes = 0;
+    this.#coveredSlabs = [...this.#coveredSlabs, ...this.#uncopiedSlabs];
+    this.#uncopiedSlabs = new Set();
+    this.#uncopiedBytes = 0;
   }
 
   /**
-   * Stores the key and value of the record in `slot`, and returns their location. The pair is
-   * normally copied. It is borrowed instead if the value directly follows the key in a large buffer
-   * that will never change (`isLasting` checks the buffer).
+   * Call when the log has discarded the entries of that snapshot. Copying their values sooner would
+   * double their memory.
    */
+  onLogCompacted(): void {
+    this.#slabsToCopy = [...this.#coveredSlabs, ...this.#slabsToCopy];
+    this.#coveredSlabs = [];
+  }
+
+  /** Makes a few of the deferred copies that are due, and returns their size. Locations may change. */
+  copyStep(): number {
+    let copiedBytes = 0;
+    while (copiedBytes < DEFERRED_COPY_STEP_BYTES) {
+      const slab = this.#slabsToCopy.pop();
+      if (slab === undefined) break;
+      copiedBytes += slab.end;
+      if (slab.liveBytes === 0) continue;
+      this.#move(slab.view.getUint32(0), slab.number * SLAB_BYTES);
+      this.#release(slab);
+    }
+    return copiedBytes;
+  }
+
+  /**
+   * Lets {@link store} borrow from the entry that is being applied. `isLogged` says that a log keeps
+   * the entry, unchanged, until {@link onLogCompacted}.
+   */
+  beginEntry(data: Uint8Array, isLogged: boolean): void {
+    this.#entryData = data;
+    this.#isEntryLogged = isLogged;
+  }
+
+  /** Stores the key and value of the record in `slot`, and returns their location. */
   store(slot: number, key: Uint8Array, value: Uint8Array): number {
-    if (isLasting(value) && areContiguous(key, value)) return this.#borrow(slot, key, value);
+    const isBorrowed =
+      value.length >= DEFERRED_COPY_MIN_BYTES &&
+      value.buffer === this.#entryData?.buffer &&
+      (this.#isEntryLogged || isLasting(value));
+    return isBorrowed ? this.#borrow(slot, key, value) : this.#copy(slot, key, value);
+  }
+
+  #copy(slot: number, key: Uint8Array, value: Uint8Array): number {
     const slab = this.#slabWithRoomFor(storedPairBytes(key.length + value.length));
     const at = slab.end + PAIR_HEADER_BYTES;
     slab.bytes.set(key, at);
@@ -170,7 +225,7 @@ export class ValueSlabs {
   /** A view of the value at `location`, valid until any value changes. */
   valueViewAt(location: number): Uint8Array {
     const slab = this.#slabAt(location);
-    if (slab.borrowedPair !== null) return slab.borrowedPair.subarray(this.keyLengthAt(location));
+    if (slab.borrowedValue !== null) return slab.borrowedValue;
     const offset = location % SLAB_BYTES;
     const start = offset + PAIR_HEADER_BYTES + slab.view.getUint32(offset + 4);
     return slab.bytes.subarray(start, start + slab.view.getUint32(offset + 8));
@@ -182,7 +237,9 @@ export class ValueSlabs {
    */
   stableValueAt(location: number): Uint8Array {
     const value = this.valueViewAt(location);
-    if (!this.#slabAt(location).holdsManyPairs) return value;
+    const { holdsManyPairs, borrowedValue } = this.#slabAt(location);
+    // A view of a larger buffer would keep more memory alive than its reader is charged for.
+    if (borrowedValue === null ? !holdsManyPairs : isLasting(value)) return value;
     // Allocate from Node's Buffer pool. For a small value, a separate allocation would cost more
     // than the rest of the read.
     const { buffer, byteOffset } = Buffer.allocUnsafe(value.length);
@@ -191,30 +248,17 @@ export class ValueSlabs {
     return copy;
   }
 
-  /** A view of the key at `location` followed by its value, valid until the next change. */
-  pairAt(location: number): Uint8Array {
-    const slab = this.#slabAt(location);
-    if (slab.borrowedPair !== null) return slab.borrowedPair;
-    const offset = location % SLAB_BYTES;
-    const start = offset + PAIR_HEADER_BYTES;
-    const pairBytes = slab.view.getUint32(offset + 4) + slab.view.getUint32(offset + 8);
-    return slab.bytes.subarray(start, start + pairBytes);
-  }
-
   /**
-   * Copies the start of the pair at `location` into `target`, at the offset `at`. No intermediate
-   * subarray is created, because that would cost as much as the copy.
+   * Copies the key at `location` into `target`, at the offset `at`, and also its value if `byteCount`
+   * includes that. No intermediate subarray is created, because that would cost as much as the copy.
    */
   copyPair(location: number, byteCount: number, target: Uint8Array, at: number): void {
     const slab = this.#slabAt(location);
-    const start = slab.borrowedPair === null ? (location % SLAB_BYTES) + PAIR_HEADER_BYTES : 0;
-    (Buffer.prototype as Buffer).copy.call(
-      slab.borrowedPair ?? slab.bytes,
-      target,
-      at,
-      start,
-      start + byteCount,
-    );
+    const start = (location % SLAB_BYTES) + PAIR_HEADER_BYTES;
+    const ownBytes = slab.borrowedValue === null ? byteCount : this.keyLengthAt(location);
+    (Buffer.prototype as Buffer).copy.call(slab.bytes, target, at, start, start + ownBytes);
+    if (slab.borrowedValue === null || byteCount === ownBytes) return;
+    copyShared(slab.borrowedValue, target, at + ownBytes);
   }
 
   keyLengthAt(location: number): number {
@@ -292,8 +336,7 @@ export class ValueSlabs {
       const location = slab.number * SLAB_BYTES + offset;
       this.#compactionOffset += size;
       if (this.#owner.locationOf(slot) !== location) continue;
-      const newLocation = this.store(slot, this.keyAt(location), this.valueViewAt(location));
-      this.#owner.moved(slot, newLocation);
+      this.#move(slot, location);
       slab.liveBytes -= size;
       bytesLeft -= size;
     }
@@ -303,13 +346,22 @@ export class ValueSlabs {
     this.#release(slab);
   }
 
+  #move(slot: number, location: number): void {
+    this.#owner.moved(slot, this.#copy(slot, this.keyAt(location), this.valueViewAt(location)));
+  }
+
   #borrow(slot: number, key: Uint8Array, value: Uint8Array): number {
     const slab = this.#addSlab(allocateSlab(storedPairBytes(key.length)), false);
     slab.bytes.set(key, PAIR_HEADER_BYTES);
-    slab.borrowedPair = new Uint8Array(key.buffer, key.byteOffset, key.length + value.length);
-    this.#borrowingSlabs.add(slab);
-    this.#borrowedBytes += slab.borrowedPair.length;
-    this.#reservedBytes += slab.borrowedPair.length;
+    slab.borrowedValue = new Uint8Array(value.buffer, value.byteOffset, value.length);
+    if (isLasting(value)) {
+      this.#borrowingSlabs.add(slab);
+      this.#borrowedBytes += key.length + value.length;
+    } else {
+      this.#uncopiedSlabs.add(slab);
+      this.#uncopiedBytes += key.length + value.length;
+    }
+    this.#reservedBytes += value.length;
     return this.#addHeader(slab, slot, key.length, value.length);
   }
 
@@ -352,7 +404,7 @@ export class ValueSlabs {
       end: 0,
       liveBytes: 0,
       isQueuedForCompaction: false,
-      borrowedPair: null,
+      borrowedValue: null,
     };
     this.#slabs[number] = slab;
     this.#reservedBytes += buffer.byteLength;
@@ -376,8 +428,13 @@ export class ValueSlabs {
   #release(slab: Slab): void {
     this.#slabs[slab.number] = null;
     this.#freeSlabNumbers.push(slab.number);
-    const borrowedBytes = slab.borrowedPair?.length ?? 0;
-    if (this.#borrowingSlabs.delete(slab)) this.#borrowedBytes -= borrowedBytes;
+    const borrowedBytes = slab.borrowedValue?.length ?? 0;
+    if (slab.borrowedValue !== null) {
+      const pairBytes = slab.view.getUint32(4) + borrowedBytes;
+      if (this.#borrowingSlabs.delete(slab)) this.#borrowedBytes -= pairBytes;
+      if (this.#uncopiedSlabs.delete(slab)) this.#uncopiedBytes -= pairBytes;
+      slab.borrowedValue = null;
+    }
     this.#reservedBytes -= slab.bytes.byteLength + borrowedBytes;
     const isReusable = slab.holdsManyPairs && slab.bytes.byteLength === SLAB_BYTES;
     if (isReusable) this.#spareBuffers.push(slab.bytes.buffer);
@@ -394,10 +451,6 @@ export class ValueSlabs {
     assert(slab !== undefined && slab !== null, "no slab has this number");
     return slab;
   }
-}
-
-function areContiguous(key: Uint8Array, value: Uint8Array): boolean {
-  return key.buffer === value.buffer && key.byteOffset + key.length === value.byteOffset;
 }
 
 /** Copies pairs to the end of a slab. They must fit. */

@@ -204,12 +204,12 @@ export class VersionStore {
     return parts.reduce((sum, { reservedBytes }) => sum + reservedBytes, 0);
   }
 
-  /**
-   * The size of the large values stored since {@link noteSnapshot} that were not copied, but still
-   * share memory with their log entries.
-   */
-  get borrowedBytes(): number {
-    return this.#values.borrowedBytes;
+  /** How the values share memory with the Raft log. */
+  get sharing(): Pick<
+    ValueSlabs,
+    "borrowedBytes" | "uncopiedBytes" | "beginEntry" | "onLogCompacted"
+  > {
+    return this.#values;
   }
 
   /**
@@ -368,12 +368,7 @@ export class VersionStore {
     return this.#versions.isDeletion(version);
   }
 
-  /** The key followed by the value, as one view, so that both can be copied at once. */
-  pairOf(version: number): Uint8Array {
-    return this.#values.pairAt(this.#versions.locationOf(version));
-  }
-
-  /** Copies the start of {@link pairOf} to `target`, at offset `at`. `bytes` is the length to copy. */
+  /** Copies the key to `target`, at offset `at`, and also the value if `bytes` includes it. */
   copyPair(version: number, bytes: number, target: Uint8Array, at: number): void {
     this.#values.copyPair(this.#versions.locationOf(version), bytes, target, at);
   }
@@ -548,10 +543,14 @@ export class VersionStore {
   /**
    * Frees compacted history. Removes up to `changesMax` compacted changes from the front of
    * {@link changes}, and frees the version that each one replaced. Changes from position
-   * `retainFrom` on are kept. Returns whether there may be more to free.
+   * `retainFrom` on are kept. Also frees discarded log entries, by copying values out of them. Returns
+   * whether there may be more to free.
    */
   sweep(changesMax: number, retainFrom: number = Infinity): boolean {
-    if (this.#readerCount > 0) return false;
+    // Readers hold no locations, and a long backup must not keep discarded entries in memory.
+    const copiedBytes = this.#values.copyStep();
+    this.work += workOfBytes(copiedBytes);
+    if (this.#readerCount > 0) return copiedBytes > 0;
     const limit = this.pins.sweepLimitRevision();
     let changesLeft = changesMax;
     for (; changesLeft > 0; changesLeft--) {
@@ -564,7 +563,7 @@ export class VersionStore {
       this.#changes.shift();
     }
     this.pins.updateCharges();
-    return changesLeft === 0;
+    return changesLeft === 0 || copiedBytes > 0;
   }
 
   /**

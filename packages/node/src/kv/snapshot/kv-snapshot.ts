@@ -382,15 +382,15 @@ export class KvSnapshot implements StateSnapshot {
   #writeLevel1Key(block: BlockBuilder, version: number): void {
     const { versions } = this.#state;
     const fields = versions.fieldsOf(version);
-    const pair = versions.pairOf(version);
+    const pairBytes = versions.bytesOf(version);
     const keyBytes = versions.keyBytesOf(version);
-    const at = block.reserve(KEY_RECORD_BYTES + pair.length);
+    const at = block.reserve(KEY_RECORD_BYTES + pairBytes);
     const { view } = block;
     view.setUint8(at, TAG_KEY);
     view.setUint16(at + 1, keyBytes);
-    view.setUint32(at + 3, pair.length - keyBytes);
+    view.setUint32(at + 3, pairBytes - keyBytes);
     writeRevisionsAndVersion(view, at + 7, fields);
-    block.setBytes(at + KEY_RECORD_BYTES, pair);
+    versions.copyPair(version, pairBytes, block.bytes, at + KEY_RECORD_BYTES);
   }
 
   #writeVersions(block: BlockBuilder, blockVersions: readonly number[]): void {
@@ -408,15 +408,15 @@ export class KvSnapshot implements StateSnapshot {
     for (const version of blockVersions) {
       writeVersionRow(view, rowAt, versions.fieldsOf(version), this.#rowBytes);
       rowAt += this.#rowBytes;
-      const pair = versions.pairOf(version);
+      const pairBytes = versions.bytesOf(version);
       const keyBytes = versions.keyBytesOf(version);
-      const nextAt = pairAt + storedPairBytes(pair.length);
+      const nextAt = pairAt + storedPairBytes(pairBytes);
       // Zeroes the padding: the buffer still holds the previous block.
       view.setUint32(nextAt - 4, 0);
       view.setUint32(pairAt, this.#versionsWritten);
       view.setUint32(pairAt + 4, keyBytes);
-      view.setUint32(pairAt + 8, pair.length - keyBytes);
-      block.setBytes(pairAt + PAIR_HEADER_BYTES, pair);
+      view.setUint32(pairAt + 8, pairBytes - keyBytes);
+      versions.copyPair(version, pairBytes, block.bytes, pairAt + PAIR_HEADER_BYTES);
       pairAt = nextAt;
       this.#versionsWritten += 1;
     }
