@@ -349,7 +349,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /**
-   * Like {@link get}, but a value above 64 KiB is not copied. The caller must not modify the value.
+   * Like {@link get}, but a value above 64 KiB may not be a copy. The caller must not modify the value.
    * Later writes to the key do not affect it.
    */
   read(key: Uint8Array): KeyValue | null {
