@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type Operation, markLasting, unpackRecords } from "@quorate/wire";
 import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
@@ -51,7 +51,7 @@ class Stores {
   }
 
   assertEqual(): void {
-    const all = { ...rangeAt("a", 0), rangeEnd: bytes("z"), wantsPacked: true };
+    const all = { ...rangeAt("a", 0), rangeEnd: bytes("z"), wantsPacked: true } as const;
     const [one, other] = [this.sharing, this.copying].map((store) => {
       const part = store.readRange(all);
       assert.ok(!("code" in part));
@@ -62,11 +62,11 @@ class Stores {
   }
 }
 
-test("deferred copies: a store is the same with and without them, whenever its log is compacted", () => {
+test("deferred copies: a store is the same with and without them, whenever its log is compacted", async () => {
   const key = fc.constantFrom("a", "bb", "ccc", "dddd");
   const size = fc.constantFrom(10, 4095, 4096, 8001, 70_000);
   const action = fc.constantFrom("put", "txn", "touch", "delete", "forget", "begin", "end");
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(action, key, size), { size: "large" }), (steps) => {
       const stores = new Stores();
       const read: [Uint8Array | undefined, Uint8Array | undefined][] = [];
