@@ -86,6 +86,8 @@ export interface StateMachine<Result> {
   readonly borrowedBytes?: number;
   /** Likewise, for the values that the state will copy once the log has discarded their entries. */
   readonly uncopiedBytes?: number;
+  /** Called when the log has discarded the entries that the last snapshot covers. */
+  onLogCompacted?(): void;
   /**
    * Bytes of large values that were added to the state since the last snapshot began or was loaded.
    * Replaying a large value from the log costs little more than loading it from a snapshot. A new
