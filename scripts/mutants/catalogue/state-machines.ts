@@ -3,8 +3,17 @@ import type { Mutant } from "../mutant.ts";
 const SOURCE = "packages/node/src";
 const SIMULATED = { rule: "store", test: "packages/sim/test/state-machines.slow.test.ts" } as const;
 
-/** Mutants of `defineStateMachine`, which its simulation must catch. */
-export const STATE_MACHINE_MUTANTS: readonly Mutant[] = [
+/** It loses nothing, but one timer ends every leader in turn. */
+export const FATAL_TIMER_MUTANT: Mutant = {
+  ...SIMULATED,
+  name: "fatal-timer-stays-due",
+  file: `${SOURCE}/service/state-machine/timer-starter.ts`,
+  find: "LOST_ATTEMPTS_TO_BLAME = 2",
+  replace: "LOST_ATTEMPTS_TO_BLAME = Infinity",
+};
+
+/** Mutants of `defineStateMachine` that give wrong results, which its simulation must catch. */
+export const UNSAFE_STATE_MACHINE_MUTANTS: readonly Mutant[] = [
   {
     ...SIMULATED,
     name: "effects-apply-to-any-base",
@@ -49,13 +58,6 @@ export const STATE_MACHINE_MUTANTS: readonly Mutant[] = [
   },
   {
     ...SIMULATED,
-    name: "fatal-timer-stays-due",
-    file: `${SOURCE}/service/state-machine/timer-starter.ts`,
-    find: "LOST_ATTEMPTS_TO_BLAME = 2",
-    replace: "LOST_ATTEMPTS_TO_BLAME = Infinity",
-  },
-  {
-    ...SIMULATED,
     name: "key-without-its-effects",
     file: `${SOURCE}/handlers/handler-host.ts`,
     find: "thrown = error;\n        scope = null;",
@@ -69,6 +71,12 @@ export const STATE_MACHINE_MUTANTS: readonly Mutant[] = [
     replace: "!isCommitted",
     test: "packages/node/test/applications/state-machine-availability.slow.test.ts",
   },
+];
+
+export const STATE_MACHINE_MUTANTS: readonly Mutant[] = [
+  ...UNSAFE_STATE_MACHINE_MUTANTS,
+  FATAL_TIMER_MUTANT,
+  // These show only if several members keep failing to run the module, which no simulated run does.
   {
     rule: "store",
     name: "failing-leaders-hand-over-in-a-circle",

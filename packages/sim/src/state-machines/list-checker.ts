@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { decodeState, type EncodedState } from "@quorate/node/internal/handlers/effects";
+import type { KvStateMachine } from "@quorate/node/internal/kv/kv-state-machine";
 import type { LoggedMachine } from "@quorate/node/internal/kv/logged-machine";
 import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
 import type { ListEnd } from "./list-module.ts";
@@ -43,15 +44,16 @@ export class ListChecker {
     this.seenLength = Math.max(this.seenLength, end.length);
   }
 
-  hasCaughtUp({ version }: LoggedMachine): boolean {
-    return version === this.#version;
+  hasCaughtUp({ isLoading, machine }: KvStateMachine): boolean {
+    return !isLoading && machine?.version === this.#version;
   }
 
   /** The members must have caught up. */
-  checkMembers(machines: ReadonlyMap<string, LoggedMachine>): void {
+  checkMembers(stores: ReadonlyMap<string, KvStateMachine>): void {
     this.#decode();
     let first: unknown;
-    for (const [host, { journal }] of machines) {
+    for (const [host, { machine }] of stores) {
+      const journal = machine?.journal ?? null;
       const state = journal === null ? null : decodeState(journal.state)[1];
       requireInvariant(
         isDeepStrictEqual(state?.["items"], this.#items) &&
