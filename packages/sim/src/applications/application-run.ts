@@ -161,7 +161,11 @@ async function checkClientRejectsForeignCluster(testbed: Testbed): Promise<void>
     }
     isDone = true;
   });
-  await testbed.runUntil(() => isDone, LIVENESS_LIMIT_MS);
+  requireInvariant(
+    await testbed.runUntil(() => isDone, LIVENESS_LIMIT_MS),
+    "Liveness",
+    () => `a request of ${user.name} outlasts its timeout`,
+  );
 }
 
 /**
@@ -200,7 +204,11 @@ async function checkMissingInitialMember(testbed: Testbed): Promise<void> {
     }
     isDone = true;
   });
-  await testbed.runUntil(() => isDone, LIVENESS_LIMIT_MS);
+  requireInvariant(
+    await testbed.runUntil(() => isDone, LIVENESS_LIMIT_MS),
+    "Liveness",
+    () => `a request of ${user.name} outlasts its timeout`,
+  );
 }
 
 function deploy(

@@ -154,7 +154,7 @@ export class SimBootstrapHosts extends HostGroup {
       "every host is a voter",
       () =>
         this.committedMembers()?.length === hosts.length &&
-        hosts.every((host) => this.isVoter(host) && host.status()?.leaderId !== null),
+        hosts.every((host) => this.isVoter(host) && (host.status()?.leaderId ?? null) !== null),
     );
   }
 
