@@ -7,7 +7,7 @@ import { InvariantViolation, simulate, simulateCopies, simulateLateVolumes } fro
 import { RaftCore } from "../../../packages/node/src/raft/index.ts";
 import { planForSeed } from "../../../packages/sim/src/campaign/simulation.ts";
 
-const [runsMax = "", kind = "", expected = "", says = ""] = process.argv.slice(2);
+const [firstSeed = "", runsMax = "", kind = "", expected = "", says = ""] = process.argv.slice(2);
 const overrides = kind === "lastingFaults" ? ({ fabric: "messages" } as const) : { [kind]: true };
 
 /** The rules of a step would catch a bug of the core first, and leave the other checks untested. */
@@ -37,7 +37,7 @@ async function runSeed(seed: number): Promise<{ invariant: string; message: stri
   }
 }
 
-for (let seed = 1, runs = 0; runs < Number(runsMax); seed++) {
+for (let seed = Number(firstSeed), runs = 0; runs < Number(runsMax); seed++) {
   if (!isOfUse(seed)) continue;
   runs++;
   const failure = await runSeed(seed);

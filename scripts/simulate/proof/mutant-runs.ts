@@ -30,6 +30,7 @@ interface Search {
  * Plants `mutant` in runs of one kind, and reports the first seed that breaks the invariant that is
  * `sought`, or fails the test. A bug may break other invariants too, and which one a seed
  * meets first changes with the timing of messages, so the search continues past those.
+ * That seed must pass without the mutant, or else a broken check could be what fails it.
  */
 export async function firstBrokenSeed(
   t: TestContext,
@@ -42,17 +43,30 @@ export async function firstBrokenSeed(
     runsMax = 200,
     says = /^/u,
   }: Search = sought instanceof RegExp ? { expected: sought } : sought;
+  const target = [kind, expected.source, says.source];
+  const found = await runSearch(t, mutant, ["1", String(runsMax), ...target]);
+  t.diagnostic(found);
+  const seed = /^seed (\d+) broke/mu.exec(found)?.[1];
+  assert.ok(seed !== undefined, `none of ${runsMax} runs broke ${expected.source}`);
+  const control = await runSearch(t, null, [seed, "1", ...target]);
+  assert.equal(control, "", `the run also fails without the mutant: ${control}`);
+}
+
+/** Returns a line for each run that failed. */
+async function runSearch(
+  t: TestContext,
+  mutant: Mutant | null,
+  args: readonly string[],
+): Promise<string> {
   const environment = await MutantEnvironment.open(mutant);
   t.after(() => environment.close());
   const program = join(import.meta.dirname, "first-broken-seed.ts");
-  const args = [...HEAP_FLAGS, program, String(runsMax), kind, expected.source, says.source];
-  const search = promisify(execFile)(process.execPath, args, {
+  const search = promisify(execFile)(process.execPath, [...HEAP_FLAGS, program, ...args], {
     env: environment.variables,
     signal: t.signal,
   });
   killOnExit(search.child);
   const { stdout } = await search;
-  assert.equal(await environment.checkApplied(), null);
-  t.diagnostic(stdout);
-  assert.match(stdout, /^seed \d+ broke/mu, `none of ${runsMax} runs broke ${expected.source}`);
+  if (mutant !== null) assert.equal(await environment.checkApplied(), null);
+  return stdout;
 }

@@ -15,5 +15,10 @@ for (const mutant of UNSAFE_STATE_MACHINE_MUTANTS) {
 }
 
 test(`simulations with state machines catch the mutant ${FATAL_TIMER_MUTANT.name}`, async (t) => {
-  await firstBrokenSeed(t, FATAL_TIMER_MUTANT, "stateMachines", /^Liveness$/u);
+  await firstBrokenSeed(t, FATAL_TIMER_MUTANT, "stateMachines", {
+    expected: /^Liveness$/u,
+    says: /^a due timer does not run$/u,
+    // About every fifth run has a fatal timer that comes due.
+    runsMax: 40,
+  });
 });

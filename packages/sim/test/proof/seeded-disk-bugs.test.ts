@@ -28,7 +28,7 @@ test("seeded bug: storage that silently drops writes on a full disk is caught (F
     { createStorage: (context) => new ForgetfulStorage(context) },
     ({ faults }) => faults.has("diskFull"),
   );
-  assertInvariantIn(failure, ["Durability Before Promise", "Committed On Quorum", "No Exception"]);
+  assertInvariantIn(failure, ["Durability Before Promise", "Committed On Quorum"]);
 });
 
 test("seeded bug: a storage that swallows a failed sync is caught (Figure 2)", async () => {
@@ -47,7 +47,7 @@ test("seeded bug: a storage that swallows a failed sync is caught (Figure 2)", a
     { createStorage: (context) => new SwallowingStorage(context) },
     ({ faults }) => faults.has("syncFailure"),
   );
-  assertInvariantIn(failure, ["Durability Before Promise", "Committed On Quorum", "No Exception"]);
+  assertInvariantIn(failure, ["Durability Before Promise", "Committed On Quorum"]);
 });
 
 test("seeded bug: the simulator catches a node that installs a partly written snapshot without verification (§7)", async () => {
@@ -61,7 +61,7 @@ test("seeded bug: the simulator catches a node that installs a partly written sn
       snapshots.logBytes <= 2000 &&
       membershipChangeGapMeanUs !== null,
   );
-  assertInvariantIn(failure, ["Snapshot Equals Replay", "No Exception"]);
+  assertInvariantIn(failure, ["Snapshot Equals Replay"]);
 });
 
 test("seeded bug: the coverage report shows a gap if simulated crashes never lose a write", async () => {
@@ -100,6 +100,5 @@ test("seeded bug: the simulator catches a wiped server that rejoins under its ol
     "One Vote Per Term",
     "Replication Belief",
     "Election Safety",
-    "No Exception",
   ]);
 });
