@@ -40,7 +40,7 @@ export function loadArchiverEnv(
   wantedNames?: RegExp,
 ): string {
   const variables = readVariables(path);
-  if (wantedNames === undefined) refuseUnknownVariables(Object.keys(variables), path);
+  if (wantedNames === undefined) refuseUnknownVariables(variables, path);
   const target = environmentValue({ ...environment, ...variables }, "ARCHIVE_TARGET", String);
   if (target === null) {
     throw new CommandError("usage", `${path} does not set ARCHIVE_TARGET`, {
@@ -69,15 +69,21 @@ function displaces([name, value]: readonly [string, string], rival: string): boo
  * A misspelt retention would let the archive expire early.
  * @throws CommandError `usage`
  */
-export function refuseUnknownVariables(names: readonly string[], place: string): void {
-  const unknown = names.find(
+export function refuseUnknownVariables(
+  variables: Environment,
+  place: string,
+  otherRemedies: readonly string[] = [],
+): void {
+  const unknown = Object.keys(variables).find(
     (name) =>
-      /^(?:quorate_)?(?:archiver?_|retention)/iu.test(name) && !KNOWN_VARIABLES.includes(name),
+      /^(?:quorate_)?(?:archiver?_|retention)/iu.test(name) &&
+      !KNOWN_VARIABLES.includes(name) &&
+      environmentValue(variables, name, String) !== null,
   );
   if (unknown === undefined) return;
   throw new CommandError("usage", `${unknown} in ${place} is not a variable of the archiver`, {
     why: [`it knows ${KNOWN_VARIABLES.join(", ")}`],
-    try: ["correct its name, or remove it"],
+    try: ["correct its name, or remove it", ...otherRemedies],
   });
 }
 

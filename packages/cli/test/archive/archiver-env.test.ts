@@ -100,4 +100,5 @@ test("archiver.env: an unknown name of the archiver stops it, but not a restore"
   }
   const known = "ARCHIVE_TARGET=/a\nARCHIVE_RETENTION=1d\nARCHIVE_SSE=AES256\nLOG_RETENTION=1\n";
   assert.equal(loadArchiverEnv(fileWith(t, known), {}), "/a");
+  assert.equal(loadArchiverEnv(fileWith(t, "ARCHIVE_TARGET=/a\nRETENTION=\n"), {}), "/a");
 });

@@ -2,6 +2,8 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { mkdirSync, readdirSync, utimesSync } from "node:fs";
 import { join } from "node:path";
+import type { Readable } from "node:stream";
+import { text } from "node:stream/consumers";
 import { test } from "node:test";
 
 import { QuorateClient, readEntries } from "@quorate/client/lib";
@@ -35,7 +37,15 @@ test("quorate archive: on a secure cluster, a user with the 'backup' role can ar
 
   const misspelt = quorate.spawn([...archive, inHome("backup")], { ARCHIVE_RETENTON: "90d" });
   t.after(() => misspelt.kill("SIGKILL"));
+  const refusal = text(misspelt.stderr as Readable);
   assert.deepEqual(await once(misspelt, "close"), [2, null]);
+  assert.match(await refusal, /if it belongs to another program, give --retention/u);
+  // With a retention it gets as far as the missing role.
+  const beside = quorate.spawn([...archive, inHome("monitor"), "--retention", "30d"], {
+    RETENTION_DAYS: "14",
+  });
+  t.after(() => beside.kill("SIGKILL"));
+  assert.deepEqual(await once(beside, "close"), [10, null]);
 
   // As an archiver in another container left it, long ago.
   const abandoned = inHome("tmp/quorate-archive-scratch-0123456789abcdef-1-abcdef");
@@ -44,6 +54,7 @@ test("quorate archive: on a secure cluster, a user with the 'backup' role can ar
   const [port] = await freePorts(1);
   const archiver = quorate.spawn([...archive, inHome("backup"), "--http-listen", String(port)], {
     TMPDIR: inHome("tmp"),
+    RETENTION: "",
   });
   t.after(() => archiver.kill("SIGKILL"));
   const exited = once(archiver, "close");

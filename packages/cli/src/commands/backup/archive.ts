@@ -161,7 +161,11 @@ function readArguments(
     environmentValue(environment, variable, parse) ?? undefined;
   const retention = flags.retention ?? read("ARCHIVE_RETENTION", retentionArgument);
   // Other programs share the environment, so a name there is only refused if it may be the retention.
-  if (retention === undefined) refuseUnknownVariables(Object.keys(environment), "the environment");
+  if (retention === undefined) {
+    refuseUnknownVariables(environment, "the environment", [
+      "if it belongs to another program, give --retention or ARCHIVE_RETENTION",
+    ]);
+  }
   const httpListen = flags.httpListen ?? read("ARCHIVE_HTTP_LISTEN", listenArgument);
   return [location, { retention, httpListen }];
 }
