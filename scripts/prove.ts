@@ -2,7 +2,7 @@
 import "./terminal/closed-output.ts";
 import { commitSeed } from "./commit-seed.ts";
 import type { Part, Proof } from "./prove/proofs.ts";
-import { PROOFS } from "./prove/proofs.ts";
+import { drawProofs, PROOFS } from "./prove/proofs.ts";
 import { type ProofRun, runProof } from "./prove/run-proof.ts";
 import {
   INTERRUPTED,
@@ -22,8 +22,8 @@ Runs the long proofs. By default it runs all of them:
 
 ${PROOFS.map(describe).join("\n")}
 
-  --part           run a part of each proof, chosen by the commit (its limit is the second duration)
-  --seed <n>       run the part that this seed chooses
+  --part           run the parts that the commit chooses (a part's limit is the second duration)
+  --seed <n>       run the parts that this seed chooses
   --help           show this help
 
   npm run prove -- chaos fuzz
@@ -54,12 +54,12 @@ function readArguments(): { proofs: readonly Proof[]; seed: string | null } | nu
   if (unknown !== undefined) {
     throw new UsageError(`unknown proof "${unknown}"; choose from ${known.join(", ")}`);
   }
-  const seed = values.seed === undefined ? undefined : String(wholeNumber("seed", values.seed, 0));
-  const isPart = values.part || seed !== undefined;
-  const proofs = PROOFS.filter(({ name, part }) =>
-    positionals.length === 0 ? !isPart || part !== undefined : positionals.includes(name),
-  );
-  return { proofs, seed: isPart ? (seed ?? commitSeed()) : null };
+  const given = values.seed === undefined ? null : String(wholeNumber("seed", values.seed, 0));
+  const seed = given ?? (values.part ? commitSeed() : null);
+  if (positionals.length > 0) {
+    return { proofs: PROOFS.filter(({ name }) => positionals.includes(name)), seed };
+  }
+  return { proofs: seed === null ? PROOFS : drawProofs(seed), seed };
 }
 
 async function main(): Promise<number> {

@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { SKIPPED } from "../terminal/read-options.ts";
-import { PLANTED_BUG_TESTS, PROOFS } from "./proofs.ts";
+import { drawProofs, PLANTED_BUG_TESTS, PROOFS } from "./proofs.ts";
 import { runProof } from "./run-proof.ts";
 
 test("the scheduled CI workflow has a job for every verification suite", () => {
@@ -22,6 +22,14 @@ test("the limits of all parts add up to two and a half minutes at most", () => {
   const together = Math.max(...parts.map((one) => (one.cores === undefined ? 0 : one.minutes)));
   const alone = parts.reduce((sum, one) => sum + (one.cores === undefined ? one.minutes : 0), 0);
   assert.ok(together + alone <= 2.5, `${together} + ${alone} minutes`);
+});
+
+test("each seed draws one part for the spare core, and every part is drawn by some seed", () => {
+  const draws = Array.from({ length: PROOFS.length }, (_, seed) => drawProofs(String(seed)));
+  for (const drawn of draws) {
+    assert.equal(drawn.filter(({ part }) => part?.cores === "spare").length, 1);
+  }
+  assert.deepEqual(new Set(draws.flat()), new Set(PROOFS.filter(({ part }) => part !== undefined)));
 });
 
 test("the part of the proof bugs draws one planted bug of a file that has many", () => {

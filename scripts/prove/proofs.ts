@@ -17,8 +17,8 @@ export interface Part {
   /** Whether it is never cut, because its duration does not depend on the seed. */
   readonly endsInTime?: boolean;
   /**
-   * Parts that set this run at the same time: the one that is `first` leaves cores idle, and the
-   * others use what is `spare`, because their results do not depend on their speed.
+   * Parts that set this run at the same time: the one that is `first` leaves a core idle, and
+   * another uses what is `spare`, because its result does not depend on its speed.
    */
   readonly cores?: "first" | "spare";
   readonly command: (seed: string) => readonly string[];
@@ -67,7 +67,7 @@ export const PLANTED_BUG_TESTS: readonly string[] = (await findTests()).filter(
   (file) => tierOf(file) === "proof",
 );
 
-/** The limit of the parts that share the spare cores. */
+/** The limit of the parts that run at the same time. */
 const SHARED_MINUTES = 1.2;
 
 export const PROOFS: readonly Proof[] = [
@@ -220,6 +220,15 @@ export const PROOFS: readonly Proof[] = [
     part: { minutes: 0.4, command: (seed) => ["mutants.ts", "--random", "3", "--seed", seed] },
   },
 ];
+
+/** Only one part gets the spare core, because all together would be cut before their first seed ends. */
+export function drawProofs(seed: string): readonly Proof[] {
+  const spare = PROOFS.filter(({ part }) => part?.cores === "spare").map(({ name }) => name);
+  const drawn = pick(spare, seed);
+  return PROOFS.filter(
+    ({ name, part }) => part !== undefined && (part.cores !== "spare" || name === drawn),
+  );
+}
 
 function simulatedPart(seeds: number, ...kind: readonly string[]): Part {
   const size = ["--seeds", String(seeds), "--workers", "1"];
