@@ -66,6 +66,7 @@ export async function simulateLateVolumes(
         site.committedMembers()?.length === site.hosts.length && faults.areAllMountedAndVoting()
       );
     });
+    await site.untilVoters();
     await site.checkAcknowledgedWrites();
     return { digest: testbed.trace.digest(), ...faults.counts };
   });
