@@ -39,7 +39,7 @@ function describe({ name, description, whole, part }: Proof): string {
   return `  ${name.padEnd(NAME_COLUMNS)}${minutes.join(" /")} min  ${description}`;
 }
 
-function readArguments(): { proofs: readonly Proof[]; seed: string | null } | null {
+function readArguments(): { named: readonly string[]; seed: string | null } | null {
   const { values, positionals } = parseOptions({
     allowPositionals: true,
     options: {
@@ -55,17 +55,19 @@ function readArguments(): { proofs: readonly Proof[]; seed: string | null } | nu
     throw new UsageError(`unknown proof "${unknown}"; choose from ${known.join(", ")}`);
   }
   const given = values.seed === undefined ? null : String(wholeNumber("seed", values.seed, 0));
-  const seed = given ?? (values.part ? commitSeed() : null);
-  if (positionals.length > 0) {
-    return { proofs: PROOFS.filter(({ name }) => positionals.includes(name)), seed };
-  }
-  return { proofs: seed === null ? PROOFS : drawProofs(seed), seed };
+  return { named: positionals, seed: given ?? (values.part ? commitSeed() : null) };
+}
+
+function chooseProofs(named: readonly string[], seed: string | null): readonly Proof[] {
+  if (named.length > 0) return PROOFS.filter(({ name }) => named.includes(name));
+  return seed === null ? PROOFS : drawProofs(seed);
 }
 
 async function main(): Promise<number> {
   const options = readArguments();
   if (options === null) return printHelp(HELP);
-  const { proofs, seed } = options;
+  const { named, seed } = options;
+  const proofs = chooseProofs(named, seed);
   let isInterrupted = false;
   // The running proof also receives the signal, and reports its results so far.
   for (const signal of ["SIGINT", "SIGTERM"]) {
@@ -92,7 +94,8 @@ async function main(): Promise<number> {
   process.stdout.write(`\n${lines.join("\n")}\n`);
   if (isInterrupted) return INTERRUPTED;
   const cut = counts.cut === 0 ? "" : `, and ${counts.cut} had found nothing when time was up`;
-  const repeatHint = seed === null ? "" : `   to repeat: npm run prove -- --seed ${seed}`;
+  const repeat = ["npm run prove --", ...named, "--seed", seed].join(" ");
+  const repeatHint = seed === null ? "" : `   to repeat: ${repeat}`;
   process.stdout.write(`prove: ${counts.ok} of ${proofs.length} passed${cut}${repeatHint}\n`);
   if (counts.FAIL > 0) return 1;
   return counts.ok > 0 ? 0 : SKIPPED;

@@ -32,13 +32,19 @@ test("each seed draws one part for the spare core, and every part is drawn by so
   assert.deepEqual(new Set(draws.flat()), new Set(PROOFS.filter(({ part }) => part !== undefined)));
 });
 
-test("the part of the proof bugs draws one planted bug of a file that has many", () => {
-  const file = "scripts/simulate/proof/application-bugs.test.ts";
+test("the seeds that draw the proof bugs reach each planted bug of a file, one at a time", () => {
+  const file = "scripts/simulate/proof/election-bugs.test.ts";
   const part = PROOFS.find(({ name }) => name === "bugs")?.part;
-  const seed = PLANTED_BUG_TESTS.indexOf(file) + PLANTED_BUG_TESTS.length;
-  const command = part?.command(String(seed)) ?? [];
-  assert.deepEqual(command.slice(0, -1), ["test.ts", "--long", file, "--name"]);
-  assert.match(command.at(-1) ?? "", /^\^simulations .* catch the mutant [a-z-]+\$$/u);
+  const seeds = Array.from({ length: 1000 }, (_, seed) => String(seed)).filter((seed) =>
+    drawProofs(seed).some((proof) => proof.part === part),
+  );
+  const titles = [0, PLANTED_BUG_TESTS.length].map((round) => {
+    const command = part?.command(seeds[round + PLANTED_BUG_TESTS.indexOf(file)] ?? "") ?? [];
+    assert.deepEqual(command.slice(0, -1), ["test.ts", "--long", file, "--name"]);
+    return command.at(-1) ?? "";
+  });
+  for (const title of titles) assert.match(title, /^\^simulations catch .*\$$/u);
+  assert.notEqual(titles[0], titles[1]);
 });
 
 test("a part whose time is up is cut, and one that ends by itself has its own outcome", async () => {

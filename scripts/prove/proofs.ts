@@ -221,10 +221,11 @@ export const PROOFS: readonly Proof[] = [
   },
 ];
 
+const SPARE_PROOFS = PROOFS.filter(({ part }) => part?.cores === "spare").map(({ name }) => name);
+
 /** Only one part gets the spare core, because all together would be cut before their first seed ends. */
 export function drawProofs(seed: string): readonly Proof[] {
-  const spare = PROOFS.filter(({ part }) => part?.cores === "spare").map(({ name }) => name);
-  const drawn = pick(spare, seed);
+  const drawn = pick(SPARE_PROOFS, seed);
   return PROOFS.filter(
     ({ name, part }) => part !== undefined && (part.cores !== "spare" || name === drawn),
   );
@@ -241,14 +242,16 @@ function simulatedPart(seeds: number, ...kind: readonly string[]): Part {
 
 /** One test of one file, because some files plant dozens of bugs. */
 function drawPlantedBug(seed: string): readonly string[] {
-  const file = pick(PLANTED_BUG_TESTS, seed);
+  // The remainder has drawn this proof, so it is always the same.
+  const draw = Math.floor(Number(seed) / SPARE_PROOFS.length);
+  const file = pick(PLANTED_BUG_TESTS, draw);
   const lister = [
     "--conditions=@quorate/source",
     join(import.meta.dirname, "test-titles.ts"),
     file,
   ];
   const titles = execFileSync(process.execPath, lister, { encoding: "utf8" }).trimEnd().split("\n");
-  const title = pick(titles, Math.floor(Number(seed) / PLANTED_BUG_TESTS.length));
+  const title = pick(titles, Math.floor(draw / PLANTED_BUG_TESTS.length));
   return ["test.ts", "--long", file, "--name", titlePattern(title)];
 }
 
