@@ -24,4 +24,6 @@ test("simulations catch a bug where a snapshot loses a change whose revision equ
   const found = failures.filter(({ message }) => message.startsWith("a snapshot of"));
   assert.notEqual(found.length, 0, `the bug went unnoticed through ${SEEDS} seeds`);
   t.diagnostic(`found by seeds ${found.map(({ seed }) => seed).join(", ")}`);
+  const control = await script("simulate").run("--seed", String(found[0]?.seed));
+  assert.equal(control.code, 0, `the run also fails without the mutant: ${control.stdout}`);
 });

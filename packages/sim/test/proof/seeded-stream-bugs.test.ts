@@ -118,7 +118,9 @@ test("seeded bug: an event stream that silently drops events is caught", async (
 
 test("seeded bug: a subscription that sends no state changes is caught", async (t) => {
   t.mock.method(Subscription.prototype, "onStateChanged", () => undefined);
-  assertInvariantIn(await firstFailure({}, () => true, "streams"), ["Liveness"]);
+  const failure = await firstFailure({}, () => true, "streams");
+  assertInvariantIn(failure, ["Liveness"]);
+  assert.match(failure.message, /^a subscriber of \w+ still shows/u);
 });
 
 test("seeded bug: a node that admits every peer without checks is caught (rules 35 to 38)", async (t) => {
