@@ -1,4 +1,4 @@
-/* A cluster has no origin and no epochs while one of its founders has never started. */
+/* A cluster has no origin while one of its founders has never started. */
 import assert from "node:assert/strict";
 import { Deployment } from "../../../sim/src/applications/deployment.ts";
 import { type Scene, test } from "./scene.ts";
@@ -39,6 +39,26 @@ for (const hasOrigin of [false, true]) {
     assert.equal((await scene.until(client.put("k", "3"))).revision, 1);
   });
 }
+
+test("client: does not take a stranger with the same member list for the member that it has not met", async (scene) => {
+  const { cluster, client, start, met, unmet, join } = await setUp(scene);
+  // It has no leader, and so no epoch that would give it away.
+  const strangers = new Deployment(scene, {
+    name: "twin",
+    hosts: cluster.hosts,
+    clusterId: "main",
+  });
+  cluster.servers.find(({ host }) => host === unmet)?.crash();
+  const joinPeers = scene.partition(unmet, [met]);
+  strangers.servers.find(({ host }) => host === unmet)?.start();
+  join();
+  await assert.rejects(scene.until(client.get("k")));
+  strangers.stop();
+  joinPeers();
+  await start([met, unmet]);
+  scene.partition("app", [met]);
+  assert.equal((await scene.until(client.get("k"))).found?.text(), "1");
+});
 
 test("client: when one initial member never started, the client can still fail over to a node that it has not yet contacted", async (scene) => {
   const { client, start, unmet, join } = await setUp(scene);
