@@ -103,6 +103,7 @@ export const SIMULATED_COPY_MUTANTS: readonly Mutant[] = [
     file: `${NODE}/driver/raft-driver.ts`,
     find: "this.#onLogConflict(error);",
     replace: "throw error;",
+    test: "packages/node/test/driver/raft-driver.test.ts",
   },
 ];
 

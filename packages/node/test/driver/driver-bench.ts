@@ -113,7 +113,15 @@ export class Bench {
   constructor(
     voters: readonly NodeId[],
     applyMaxBytes = RAFT_DEFAULTS.applyMaxBytes,
-    { nodeId = "n1", createCore }: { nodeId?: NodeId; createCore?: CreateCore | undefined } = {},
+    {
+      nodeId = "n1",
+      createCore,
+      onContradicted,
+    }: {
+      nodeId?: NodeId;
+      createCore?: CreateCore | undefined;
+      onContradicted?: (error: Error) => void;
+    } = {},
   ) {
     this.storage = new HeldStorage(voters, this.log);
     this.driver = new RaftDriver({
@@ -140,6 +148,7 @@ export class Bench {
       }),
       snapshotLogBytes: Number.MAX_SAFE_INTEGER,
       snapshotSendBytesPerSecond: Number.MAX_SAFE_INTEGER,
+      ...(onContradicted === undefined ? {} : { onContradicted }),
       observer: {
         onStep: (...views) => {
           for (const one of this.observers) one.onStep?.(...views);

@@ -128,6 +128,25 @@ test("RaftDriver: a single-node cluster answers a proposal only after the entry 
   assert.equal(bench.driver.lastApplied, 2);
 });
 
+test("RaftDriver: a leader that contradicts a committed entry is reported to the owner, and crashes a node without one", () => {
+  const contradict = (bench: Bench): void => {
+    const committed = withEntries(1, 1);
+    bench.receive("n2", committed);
+    bench.runToPersist();
+    bench.storage.finish();
+    bench.runFor(1);
+    const entries = committed.entries.map((entry) => ({ ...entry, term: 2 }));
+    bench.receive("n3", { ...committed, term: 2, leaderId: "n3", entries });
+  };
+  const voters = ["n1", "n2", "n3"];
+  const reported: string[] = [];
+  contradict(
+    new Bench(voters, undefined, { onContradicted: ({ message }) => reported.push(message) }),
+  );
+  assert.deepEqual(reported, ["entry 1@2 of n3 contradicts the committed log"]);
+  assert.throws(() => contradict(new Bench(voters)), { name: "ContradictionError" });
+});
+
 test("RaftDriver: applies entries in bounded batches, and yields to the event loop between batches", () => {
   const bench = new Bench(["n1", "n2", "n3"], 1);
   bench.receive("n2", withEntries(3, 3));
