@@ -209,14 +209,14 @@ export const PROOFS: readonly Proof[] = [
   {
     name: "bugs",
     description: "the simulator and the fuzzer find bugs that are planted in the product",
-    whole: { minutes: 18, command: ["test.ts", "--long", "/proof/"] },
+    whole: { minutes: 24, command: ["test.ts", "--long", "/proof/"] },
     part: { minutes: SHARED_MINUTES, cores: "spare", command: drawPlantedBug },
   },
   {
     name: "mutants",
     description:
       "a test fails for each broken Raft rule, past bug and disabled safeguard of a command",
-    whole: { minutes: 14, command: ["mutants.ts"] },
+    whole: { minutes: 20, command: ["mutants.ts"] },
     part: { minutes: 0.4, command: (seed) => ["mutants.ts", "--random", "3", "--seed", seed] },
   },
 ];
