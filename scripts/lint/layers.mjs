@@ -27,7 +27,7 @@ export const LAYERS = {
     member: ["config", "reports", "faults", "security", "membership"],
     service: ["service", "maintenance", "recovery", "archive"],
     "front ends": ["monitoring", "api", "founding"],
-    programs: ["server", "embedding", "inspection", "model", "lab", "cli-jobs"],
+    programs: ["server", "embedding", "inspection", "lab", "cli-jobs"],
   },
   cli: {
     terminal: ["shell", "output", "input", "process"],

@@ -2,7 +2,7 @@ import type { LogIndex, NodeId, Term } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
 import { RAFT_DEFAULTS } from "../raft/index.ts";
 import { bootstrapDirectory, openStorage } from "../storage/index.ts";
-import { initialLogEntry } from "../model/stepped/cluster-start.ts";
+import { initialLogEntry } from "./model/stepped/cluster-start.ts";
 
 /** A cluster's initial logs, for reproducing a figure of the Raft paper. */
 export interface PreparedLogs {

@@ -4,7 +4,7 @@ import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { systemClock } from "../../src/server/system-clock.ts";
-import { readAll, restoreInto } from "../../src/model/store/whole-snapshot.ts";
+import { readAll, restoreInto } from "../../src/lab/model/store/whole-snapshot.ts";
 
 export { readAll, restoreInto };
 

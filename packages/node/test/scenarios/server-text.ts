@@ -1,6 +1,6 @@
 import type { EntryId, LogEntry, LogIndex } from "@quorate/wire";
 import type { RaftCore, RaftView } from "../../src/raft/index.ts";
-import type { SimDisk } from "../../src/model/disk/sim-disk.ts";
+import type { SimDisk } from "../../src/lab/model/disk/sim-disk.ts";
 import { configurationText } from "./message-text.ts";
 
 /** A run of at least this many equal terms is printed as `term x count`. */

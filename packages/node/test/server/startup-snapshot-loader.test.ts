@@ -4,7 +4,7 @@ import { setImmediate as turn } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { readAll, restoreInto } from "../../src/model/store/whole-snapshot.ts";
+import { readAll, restoreInto } from "../../src/lab/model/store/whole-snapshot.ts";
 import type { SnapshotStore } from "../../src/ports/snapshot-store.ts";
 import type { Log } from "../../src/reports/log.ts";
 import { StartupSnapshotLoader } from "../../src/server/startup-snapshot-loader.ts";

@@ -16,7 +16,7 @@ import type { NodeIdentity } from "../../src/reports/node-status.ts";
 import type { NodeAssemblyOptions } from "../../src/server/assembly-options.ts";
 import { PORT_LIMITS } from "../../src/server/assembly-options.ts";
 import { NodeAssembly } from "../../src/server/node-assembly.ts";
-import { SimDisk } from "../../src/model/disk/sim-disk.ts";
+import { SimDisk } from "../../src/lab/model/disk/sim-disk.ts";
 import type { PeerBoot } from "../../src/transport/peer-admission.ts";
 import { PEER_LINK_DEFAULTS } from "../../src/transport/tcp-transport.ts";
 import { SimulatedNetwork } from "../harness/simulated-network.ts";

@@ -4,7 +4,7 @@ import type { GetRequest, LogEntry } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
 import type { TransportHandlers } from "../../src/ports/transport.ts";
 import { ReadRequests } from "../../src/service/reads/read-requests.ts";
-import { SimDisk } from "../../src/model/disk/sim-disk.ts";
+import { SimDisk } from "../../src/lab/model/disk/sim-disk.ts";
 import { SimClock } from "../server/sim-clock.ts";
 import { script, testNode } from "../server/test-node.ts";
 

@@ -10,7 +10,7 @@ import { configurationOf } from "@quorate/wire";
 
 import { SnapshotCheck } from "../../src/driver/snapshot-check.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { readAll } from "../../src/model/store/whole-snapshot.ts";
+import { readAll } from "../../src/lab/model/store/whole-snapshot.ts";
 import { bootstrapDirectory, StorageError } from "../../src/storage/index.ts";
 import type { SqliteStorage } from "../../src/storage/index.ts";
 import { snapshotStoreContract, writeSnapshot } from "../contracts/snapshot-store.ts";

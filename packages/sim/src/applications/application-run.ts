@@ -1,7 +1,7 @@
 import { DEFAULT_STORE_LIMITS } from "@quorate/node/internal/kv/state/store-limits";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 import { nodeNames } from "../campaign/simulation-plan.ts";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import { LockLedger } from "../checkers/lock-ledger.ts";
 import { PermitChecker } from "../checkers/permit-checker.ts";
 import { SimLockUser } from "../clients/sim-lock-user.ts";

@@ -1,5 +1,5 @@
 import type { Lock } from "@quorate/client/lib";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import { resultOrError, type SimProgram } from "../clients/sim-program.ts";
 import type { Testbed } from "../machine/testbed.ts";
 import type { Deployment } from "./deployment.ts";

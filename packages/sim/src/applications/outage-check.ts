@@ -1,6 +1,6 @@
 import type { LeaseId } from "@quorate/wire";
 import { RequestError } from "@quorate/client/lib";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import { resultOrError, SimProgram } from "../clients/sim-program.ts";
 import { NODE_DEFAULTS } from "../machine/node-settings.ts";
 import { Deployment } from "./deployment.ts";

@@ -3,7 +3,7 @@
  * the others stay sick. Clients reach every member, so they have to leave the sick ones themselves.
  */
 import type { SeededRandom } from "@quorate/wire/random";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import { SimProgram } from "../clients/sim-program.ts";
 import type { SimNode } from "../machine/sim-node.ts";
 import type { Testbed } from "../machine/testbed.ts";

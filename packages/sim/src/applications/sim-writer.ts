@@ -1,5 +1,5 @@
 import { RequestError } from "@quorate/client/lib";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import { resultOrError, type SimProgram } from "../clients/sim-program.ts";
 import type { AppliedChanges } from "./applied-changes.ts";
 

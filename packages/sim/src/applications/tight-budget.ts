@@ -1,5 +1,5 @@
 import { op, RequestError } from "@quorate/client/lib";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import { resultOrError, SimProgram } from "../clients/sim-program.ts";
 import { Deployment } from "./deployment.ts";
 import type { Testbed } from "../machine/testbed.ts";

@@ -1,4 +1,4 @@
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import type { AppliedChanges } from "./applied-changes.ts";
 
 /**

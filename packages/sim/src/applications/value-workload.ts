@@ -1,6 +1,6 @@
 import type { KeySpace, Tx } from "@quorate/client/lib";
 import { ALL_KEYS, InvalidValueError, json, RequestError } from "@quorate/client/lib";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import { resultOrError, type SimProgram } from "../clients/sim-program.ts";
 import type { Deployment } from "./deployment.ts";
 import type { Testbed } from "../machine/testbed.ts";

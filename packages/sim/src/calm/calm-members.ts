@@ -3,7 +3,7 @@ import type { SeededRandom } from "@quorate/wire/random";
 import type { ConfigurationTarget } from "@quorate/node/internal/raft/index";
 import { allMembers } from "@quorate/node/internal/raft/index";
 import { checkOperatorMistakes } from "./calm-mistakes.ts";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { SimNode } from "../machine/sim-node.ts";
 import { memberAddresses, withoutMember, withLearner } from "../clients/sim-operator.ts";

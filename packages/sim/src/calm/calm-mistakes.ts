@@ -1,7 +1,7 @@
 import type { NodeId } from "@quorate/wire";
 import { majorityOf } from "@quorate/node/internal/raft/index";
 import type { ChangeOutcome } from "@quorate/node/internal/driver/driver-outcomes";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import type { ChangeAttempt } from "../clients/sim-administrator.ts";
 import { SimAdministrator } from "../clients/sim-administrator.ts";
 import type { SimCluster } from "../machine/sim-cluster.ts";

@@ -1,7 +1,7 @@
 import { encodeCommand } from "@quorate/node/internal/kv/commands/command-codec";
 import { hasQuorum } from "@quorate/node/internal/raft/index";
 import { snapshotThresholdBytes } from "@quorate/node/internal/driver/snapshot-taker";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { SimNode } from "../machine/sim-node.ts";
 import { memberAddresses, withLearner } from "../clients/sim-operator.ts";

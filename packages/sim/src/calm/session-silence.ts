@@ -1,6 +1,6 @@
 import type { SeededRandom } from "@quorate/wire/random";
 import { SESSION_TTL_DEFAULT_MS } from "@quorate/node/internal/kv/commands/kv-command";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { SimLibraryClient } from "../clients/sim-library-client.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";

@@ -2,7 +2,7 @@ import { QuorateClient } from "@quorate/client/lib";
 import type { SeededRandom } from "@quorate/wire/random";
 import type { SimulationPlan, BandwidthLimits } from "../campaign/simulation-plan.ts";
 import { encodeCommand } from "@quorate/node/internal/kv/commands/command-codec";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { SimNode } from "../machine/sim-node.ts";
 import { SimProcess } from "../machine/sim-process.ts";

@@ -1,5 +1,5 @@
-import type { Invariant } from "@quorate/node/internal/model/checkers/invariant-violation";
-import { InvariantViolation } from "@quorate/node/internal/model/checkers/invariant-violation";
+import type { Invariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
+import { InvariantViolation } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import type { PromiseLoop } from "../machine/promise-loop.ts";
 import type { Trace } from "../machine/trace.ts";
 

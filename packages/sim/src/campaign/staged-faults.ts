@@ -1,6 +1,6 @@
 /** The sequences of `STAGED_FAULTS` that chance rarely completes. They need a healthy cluster. */
 import type { SeededRandom } from "@quorate/wire/random";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import { hasQuorum } from "@quorate/node/internal/raft/index";
 import { addStagingLearner, isPromoted } from "../calm/calm-members.ts";
 import { addLearner, isCaughtUp, LogFiller } from "../calm/calm-snapshots.ts";

@@ -1,6 +1,6 @@
 import type { NodeId } from "@quorate/wire";
 import { GRACE_MAX_MS } from "@quorate/node/internal/service/writes/outages";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 
 /**
  * Checks that a new command's timestamp is at most GRACE_MAX_MS behind the latest applied

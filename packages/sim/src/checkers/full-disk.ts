@@ -1,6 +1,6 @@
 import type { NodeId } from "@quorate/wire";
 import type { RaftCore, RaftView } from "@quorate/node/internal/raft/index";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 
 /**
  * Checks that a leader with a full disk accepts no commands, since it could not reply to them

@@ -1,6 +1,6 @@
 import type { LeaseId } from "@quorate/wire";
 import type { Lock } from "@quorate/client/lib";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 
 /** A client's handle for a lock that it acquired or an election that it won. */
 export type HeldLock = Pick<Lock, "key" | "token" | "signal">;

@@ -1,5 +1,5 @@
 import type { WatchEvent } from "@quorate/wire";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import type { HeldLock } from "./lock-ledger.ts";
 
 /** Only the locks and semaphores whose names have this prefix are checked. */

@@ -3,7 +3,7 @@ import type { Subscription } from "@quorate/client/lib";
 import { QuorateClient } from "@quorate/client/lib";
 import type { SeededRandom } from "@quorate/wire/random";
 import { encodeCommand } from "@quorate/node/internal/kv/commands/command-codec";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import { simAddress } from "../network/sim-fabric.ts";
 import type { SimNode } from "../machine/sim-node.ts";

@@ -1,5 +1,5 @@
 import type { SeededRandom } from "@quorate/wire/random";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import type { SimNode } from "../machine/sim-node.ts";
 import { SimBootstrapHosts } from "../founding/sim-bootstrap-hosts.ts";
 import type { MemberData } from "../disk/sim-volume.ts";

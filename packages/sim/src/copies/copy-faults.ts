@@ -3,7 +3,7 @@
  * copy. In each scenario, `site` is the simulated cluster with its machines. Each starts and ends
  * with a healthy cluster, unless noted otherwise.
  */
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import type { SimNode } from "../machine/sim-node.ts";
 import type { MemberData, SimVolume } from "../disk/sim-volume.ts";
 import type { CopiedDiskCluster } from "./copied-disk-cluster.ts";

@@ -2,7 +2,7 @@ import { configurationOf } from "@quorate/wire";
 import { bootstrapDirectory } from "@quorate/node/internal/storage/directory/bootstrap-directory";
 import { StorageError } from "@quorate/node/internal/storage/failures/storage-error";
 import { StorageLoop } from "@quorate/node/internal/storage/thread/storage-loop";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import type { SqliteDirectory } from "./sqlite-directory.ts";
 
 /**

@@ -1,6 +1,6 @@
 import type { NodeId } from "@quorate/wire";
 import type { PeerBoot } from "@quorate/node/internal/transport/peer-admission";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 
 /** The incarnation (unique directory id) for a node that only ever has one data directory. */
 export function incarnationOf(id: NodeId): string {

@@ -3,7 +3,7 @@ import { BackupEncoder } from "@quorate/wire/backup";
 import type { RecoveredState } from "@quorate/node/internal/raft/index";
 import type { SealedData, Seal } from "@quorate/node/internal/storage/directory/seal";
 import type { DirectoryListener } from "@quorate/node/internal/storage/index";
-import type { SimDisk } from "@quorate/node/internal/model/disk/sim-disk";
+import type { SimDisk } from "@quorate/node/internal/lab/model/disk/sim-disk";
 import type { SimSnapshotFiles } from "./sim-snapshot-store.ts";
 
 /**

@@ -15,9 +15,9 @@ import type {
   StorageRequest,
 } from "@quorate/node/internal/storage/contracts/thread-messages";
 import { WalFile } from "@quorate/node/internal/storage/log/wal-file";
-import { FAULT_POLL_US } from "@quorate/node/internal/model/disk/disk-trouble";
+import { FAULT_POLL_US } from "@quorate/node/internal/lab/model/disk/disk-trouble";
 import { requireNoSecondBootstrap, requireNoSecondProcess } from "./directory-misuse.ts";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import type { CrashableStorage, SimStorageContext } from "./sim-storage.ts";
 import { syncDurationUs } from "./sim-storage.ts";
 import type { DirectoryImage, SqliteDirectory } from "./sqlite-directory.ts";

@@ -3,7 +3,7 @@ import type * as etcd from "@quorate/wire/etcd";
 import { EtcdError } from "@quorate/wire/etcd";
 import type { StoreChange } from "@quorate/node/internal/kv/commands/kv-command";
 import type { Testbed } from "../machine/testbed.ts";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import {
   toModelTxnResult,
   toRangeRequest,

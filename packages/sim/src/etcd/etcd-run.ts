@@ -1,8 +1,8 @@
 import { RequestError } from "@quorate/client/lib";
 import { SESSION_TTL_DEFAULT_MS } from "@quorate/node/internal/kv/commands/kv-command";
 import { DEFAULT_STORE_LIMITS } from "@quorate/node/internal/kv/state/store-limits";
-import type { Invariant } from "@quorate/node/internal/model/checkers/invariant-violation";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import type { Invariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import { ApplicationFaults } from "../applications/application-faults.ts";
 import { Deployment } from "../applications/deployment.ts";
 import type { Testbed } from "../machine/testbed.ts";

@@ -2,7 +2,7 @@ import type { SessionOperation } from "@quorate/wire";
 import { Backend } from "@quorate/node/internal/api/etcd/backend";
 import type { Handlers } from "@quorate/node/internal/api/etcd/rpc";
 import { createHandlers } from "@quorate/node/internal/api/etcd/services/index";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import type { ServingNode } from "../machine/node-settings.ts";
 import { SimConnection } from "./sim-call.ts";
 

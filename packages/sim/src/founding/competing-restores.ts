@@ -1,5 +1,5 @@
 import { isRestoredFrom } from "@quorate/wire/founding";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import type { SimBackup } from "./sim-backup.ts";
 import { simBackup } from "./sim-backup.ts";
 import type { SimNode } from "../machine/sim-node.ts";

@@ -1,7 +1,7 @@
 import { InitError } from "@quorate/wire/founding";
 import type { SeededRandom } from "@quorate/wire/random";
 import { majorityOf } from "@quorate/node/internal/raft/index";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import { HEALTHY_STREAMS } from "../network/stream-faults.ts";
 import { CompetingRestores } from "./competing-restores.ts";
 import type { SimNode } from "../machine/sim-node.ts";

@@ -1,6 +1,6 @@
 import { InitError } from "@quorate/wire/founding";
 import type { SeededRandom } from "@quorate/wire/random";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import type { SimNode } from "../machine/sim-node.ts";
 import { SIM_AUTO_REPLACE_MS } from "./host-group.ts";
 import { SimBootstrapHosts } from "./sim-bootstrap-hosts.ts";

@@ -4,7 +4,7 @@ import { initCluster, InitError, restoreCluster } from "@quorate/wire/founding";
 import { RequestError } from "@quorate/client/lib";
 import { SeededRandom } from "@quorate/wire/random";
 import type { RaftView } from "@quorate/node/internal/raft/index";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import { Testbed } from "../machine/testbed.ts";
 import { resultOrError, SimProgram } from "../clients/sim-program.ts";
 import { simAddress } from "../network/sim-fabric.ts";

@@ -4,7 +4,7 @@ import { initCluster, restoreCluster } from "@quorate/wire/founding";
 import { SeededRandom } from "@quorate/wire/random";
 import type { RecoveryTarget } from "@quorate/wire/recovery";
 import { applyRecovery, planRecovery } from "@quorate/wire/recovery";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import type { RaftView } from "@quorate/node/internal/raft/index";
 import { Testbed } from "../machine/testbed.ts";
 import { resultOrError, SimProgram } from "../clients/sim-program.ts";

@@ -2,7 +2,7 @@ import { type QuorateClient, RequestError } from "@quorate/client/lib";
 import { SNAPSHOT_LOG_DEFAULT_BYTES } from "@quorate/node/internal/driver/snapshot-taker";
 import { SESSION_TTL_DEFAULT_MS } from "@quorate/node/internal/kv/commands/kv-command";
 import { assert, RAFT_DEFAULTS } from "@quorate/node/internal/raft/index";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import { Deployment } from "../applications/deployment.ts";
 import { resultOrError, SimProgram } from "../clients/sim-program.ts";
 import { SimDevice } from "../disk/sim-device.ts";

@@ -1,5 +1,5 @@
 import { SNAPSHOT_LOG_DEFAULT_BYTES } from "@quorate/node/internal/driver/snapshot-taker";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import { SeededRandom } from "@quorate/wire/random";
 import { compare, op } from "@quorate/client/lib";
 import { runExclusively } from "../campaign/guarded-run.ts";

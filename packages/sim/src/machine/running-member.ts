@@ -1,11 +1,11 @@
 import type { SeededRandom } from "@quorate/wire/random";
-import { InvariantViolation } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { InvariantViolation } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import type { KvResult } from "@quorate/node/internal/kv/commands/kv-result";
 import { KvStateMachine } from "@quorate/node/internal/kv/kv-state-machine";
 import { RaftCore } from "@quorate/node/internal/raft/index";
 import type { DriverObserver } from "@quorate/node/internal/driver/driver-outcomes";
 import type { CreateCore, RaftDriver } from "@quorate/node/internal/driver/raft-driver";
-import { FAULT_POLL_US } from "@quorate/node/internal/model/disk/disk-trouble";
+import { FAULT_POLL_US } from "@quorate/node/internal/lab/model/disk/disk-trouble";
 import { FullDiskChecker } from "../checkers/full-disk.ts";
 import type { NodeFabric, NodeComponents, AutoJoinHooks } from "../network/sim-fabric.ts";
 import { messageFabric, streamFabric } from "../network/sim-fabric.ts";

@@ -24,8 +24,8 @@ import type {
   TransferOutcome,
 } from "@quorate/node/internal/driver/driver-outcomes";
 import { StorageError } from "@quorate/node/internal/storage/failures/storage-error";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
-import type { SimDisk } from "@quorate/node/internal/model/disk/sim-disk";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
+import type { SimDisk } from "@quorate/node/internal/lab/model/disk/sim-disk";
 import { SuspendAwareClock } from "@quorate/node/internal/server/suspend-aware-clock";
 import { checkTimestamp } from "../checkers/cluster-time.ts";
 import { canRestore } from "../disk/forged-snapshot.ts";

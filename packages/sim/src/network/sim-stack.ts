@@ -9,7 +9,7 @@ import type {
 } from "@quorate/wire/net";
 import { ConnectionError, parseAddress } from "@quorate/wire/net";
 import type { Clock } from "@quorate/node/internal/ports/clock";
-import { InvariantViolation } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { InvariantViolation } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import type { SimProcess } from "../machine/sim-process.ts";
 import type { SimStreams } from "./sim-streams.ts";
 

@@ -1,5 +1,5 @@
 import type { AccessChange, Principal } from "@quorate/wire";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import type { RequiredAccess } from "./access-model.ts";
 import { AccessModel } from "./access-model.ts";
 

@@ -1,5 +1,5 @@
 import type { Identity, Principal } from "@quorate/wire";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import { ApplicationFaults } from "../applications/application-faults.ts";
 import { Deployment } from "../applications/deployment.ts";
 import type { Testbed } from "../machine/testbed.ts";

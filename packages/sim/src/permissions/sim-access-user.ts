@@ -1,6 +1,6 @@
 import type { LeaseId, Principal } from "@quorate/wire";
 import { compare, op, RequestError } from "@quorate/client/lib";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import type { SimProgram } from "../clients/sim-program.ts";
 import { resultOrError } from "../clients/sim-program.ts";
 import type { AccessAttempt } from "./access-timeline.ts";

@@ -1,5 +1,5 @@
 import type { Incarnation, Origin, OriginId } from "@quorate/wire";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import { snapshotChunks } from "../disk/sim-sealed-data.ts";
 import type { MemberData, SimVolume } from "../disk/sim-volume.ts";
 

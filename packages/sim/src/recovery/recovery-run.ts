@@ -1,7 +1,7 @@
 import type { SeededRandom } from "@quorate/wire/random";
 import { cancelRecovery, type RecoveryError } from "@quorate/wire/recovery";
 import { majorityOf } from "@quorate/node/internal/raft/index";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import type { SimNode } from "../machine/sim-node.ts";
 import { HEALTHY_STREAMS } from "../network/stream-faults.ts";
 import { RecoveryHostGroup } from "./recovery-host-group.ts";

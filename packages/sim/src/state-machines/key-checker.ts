@@ -4,7 +4,7 @@ import { decodeCommand } from "@quorate/node/internal/kv/commands/command-codec"
 import type { KvResult } from "@quorate/node/internal/kv/commands/kv-result";
 import type { KvStateMachine } from "@quorate/node/internal/kv/kv-state-machine";
 import { hasFeature } from "@quorate/node/internal/kv/primitives/features";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import { assert } from "@quorate/node/internal/raft/index";
 import type { Coverage } from "../model/checkers/coverage.ts";
 import {

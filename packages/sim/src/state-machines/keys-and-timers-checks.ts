@@ -6,7 +6,7 @@ import {
   TIMERS_AT,
 } from "@quorate/node/internal/handlers/stored-timer";
 import type { KvStateMachine } from "@quorate/node/internal/kv/kv-state-machine";
-import { requireInvariant } from "@quorate/node/internal/model/checkers/invariant-violation";
+import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import type { KeyChecker } from "./key-checker.ts";
 import { LAST_KEY, type ListState, WAITING_PREFIX } from "./list-module.ts";
 

@@ -1,10 +1,10 @@
 import type { LogEntry, LogIndex, NodeId } from "@quorate/wire";
-import { CommittedLedger } from "../../model/checkers/committed-ledger.ts";
-import { ElectionLedger } from "../../model/checkers/election-ledger.ts";
-import { type Invariant, InvariantViolation } from "../../model/checkers/invariant-violation.ts";
-import { checkLeaderAppendOnly } from "../../model/checkers/leader-append-only.ts";
-import { LogMatching } from "../../model/checkers/log-matching.ts";
-import { LogMirror } from "../../model/checkers/log-mirror.ts";
+import { CommittedLedger } from "../model/checkers/committed-ledger.ts";
+import { ElectionLedger } from "../model/checkers/election-ledger.ts";
+import { type Invariant, InvariantViolation } from "../model/checkers/invariant-violation.ts";
+import { checkLeaderAppendOnly } from "../model/checkers/leader-append-only.ts";
+import { LogMatching } from "../model/checkers/log-matching.ts";
+import { LogMirror } from "../model/checkers/log-mirror.ts";
 import type { RaftView } from "../../raft/index.ts";
 
 /** A node's state at one moment of a recorded run. */

@@ -1,5 +1,5 @@
 import type { NodeId, RaftMessage } from "@quorate/wire";
-import { commitByCounting, withoutJoint } from "../../model/stepped/missing-rules.ts";
+import { commitByCounting, withoutJoint } from "../model/stepped/missing-rules.ts";
 import { TracedCore } from "../../trace/traced-core.ts";
 
 /**

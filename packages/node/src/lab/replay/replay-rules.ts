@@ -1,13 +1,13 @@
 import type { NodeId, RaftMessage, Term } from "@quorate/wire";
 import { messageOf, type Row } from "@quorate/wire/trace";
 import { checkState, checkTransition, hasQuorum, isAsUpToDate } from "../../raft/index.ts";
-import { checkPersistedStep } from "../../model/checkers/steps/commit-rules.ts";
+import { checkPersistedStep } from "../model/checkers/steps/commit-rules.ts";
 import {
   checkAppendEntriesStep,
   checkReplyStep,
-} from "../../model/checkers/steps/replication-rules.ts";
-import { requireRule, type Step, type TermAt } from "../../model/checkers/steps/step.ts";
-import { checkPreVoteStep } from "../../model/checkers/steps/vote-rules.ts";
+} from "../model/checkers/steps/replication-rules.ts";
+import { requireRule, type Step, type TermAt } from "../model/checkers/steps/step.ts";
+import { checkPreVoteStep } from "../model/checkers/steps/vote-rules.ts";
 import type { CoreReplay } from "./core-replay.ts";
 
 /**

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogEntry } from "@quorate/wire";
-import type { LogChange } from "../../../src/model/checkers/log-mirror.ts";
-import { LogMirror } from "../../../src/model/checkers/log-mirror.ts";
+import type { LogChange } from "../../../src/lab/model/checkers/log-mirror.ts";
+import { LogMirror } from "../../../src/lab/model/checkers/log-mirror.ts";
 import { entryOf } from "./view-of.ts";
 import { assertViolates } from "./violates.ts";
 

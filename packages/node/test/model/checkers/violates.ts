@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import type { Invariant } from "../../../src/model/checkers/invariant-violation.ts";
-import { InvariantViolation } from "../../../src/model/checkers/invariant-violation.ts";
+import type { Invariant } from "../../../src/lab/model/checkers/invariant-violation.ts";
+import { InvariantViolation } from "../../../src/lab/model/checkers/invariant-violation.ts";
 
 /** `act` breaks this invariant, and no other. */
 export function assertViolates(invariant: Invariant, act: () => void): void {

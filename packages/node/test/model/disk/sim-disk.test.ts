@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogEntry } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
-import { SimDisk } from "../../../src/model/disk/sim-disk.ts";
+import { SimDisk } from "../../../src/lab/model/disk/sim-disk.ts";
 import type { PersistBatch } from "../../../src/raft/index.ts";
 
 const configuration = configurationOf({ voters: ["n1"] });

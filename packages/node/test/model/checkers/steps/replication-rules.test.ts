@@ -3,14 +3,14 @@ import { test } from "node:test";
 import type { AppendEntriesReply } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
 import type { RaftView } from "../../../../src/raft/index.ts";
-import { checkPersistedStep } from "../../../../src/model/checkers/steps/commit-rules.ts";
+import { checkPersistedStep } from "../../../../src/lab/model/checkers/steps/commit-rules.ts";
 import {
   checkAppendEntriesStep,
   checkLeaderContact,
   checkPeerDown,
   checkReplyStep,
   expectedAppendEntriesReply,
-} from "../../../../src/model/checkers/steps/replication-rules.ts";
+} from "../../../../src/lab/model/checkers/steps/replication-rules.ts";
 import { entryOf, peerOf } from "../view-of.ts";
 import { assertViolates } from "../violates.ts";
 import { appendEntries, refusal, stepOf, WORLD } from "./step-of.ts";

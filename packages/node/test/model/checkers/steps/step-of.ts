@@ -8,7 +8,7 @@ import type {
 import { configurationOf } from "@quorate/wire";
 import type { RaftConfig, RaftView } from "../../../../src/raft/index.ts";
 import { RAFT_DEFAULTS } from "../../../../src/raft/index.ts";
-import type { Step, ClusterKnowledge } from "../../../../src/model/checkers/steps/step.ts";
+import type { Step, ClusterKnowledge } from "../../../../src/lab/model/checkers/steps/step.ts";
 import * as messages from "../../../harness/hand-driven/server-under-test.ts";
 import { viewOf } from "../view-of.ts";
 

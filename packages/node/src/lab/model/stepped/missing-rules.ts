@@ -3,7 +3,12 @@
  * it is needed. No daemon loads them.
  */
 import type { NodeId, RaftMessage } from "@quorate/wire";
-import { type ConfigurationCodec, type Output, quorumValue, RaftCore } from "../../raft/index.ts";
+import {
+  type ConfigurationCodec,
+  type Output,
+  quorumValue,
+  RaftCore,
+} from "../../../raft/index.ts";
 
 /** Commits any entry that a majority has, regardless of its term (violates Raft §5.4.2). */
 export class WithoutCommitRule extends RaftCore {

@@ -1,6 +1,6 @@
 import type { Configuration, NodeId, PreVote, PreVoteReply, RequestVote } from "@quorate/wire";
-import type { RaftView } from "../../../raft/index.ts";
-import { hasQuorum, isVoter } from "../../../raft/index.ts";
+import type { RaftView } from "../../../../raft/index.ts";
+import { hasQuorum, isVoter } from "../../../../raft/index.ts";
 import type { ExpectedReply } from "./expected-replies.ts";
 import type { Step, PendingStep, ClusterKnowledge } from "./step.ts";
 import { requireRule } from "./step.ts";

@@ -1,5 +1,5 @@
 import type { LogIndex, NodeId } from "@quorate/wire";
-import { allVoters, hasQuorum } from "../../../raft/index.ts";
+import { allVoters, hasQuorum } from "../../../../raft/index.ts";
 import type { Step, TermAt } from "./step.ts";
 import { requireRule } from "./step.ts";
 

@@ -1,5 +1,5 @@
-import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
-import type { StateSnapshot } from "../../ports/state-machine.ts";
+import type { KvStateMachine } from "../../../kv/kv-state-machine.ts";
+import type { StateSnapshot } from "../../../ports/state-machine.ts";
 
 /** Reads a snapshot to its end. */
 export function readAll(snapshot: StateSnapshot, chunkBytes = 100): Buffer {

@@ -8,8 +8,8 @@ import type {
   RaftMessage,
   RequestId,
 } from "@quorate/wire";
-import type { KvResult } from "../../kv/commands/kv-result.ts";
-import { KvStateMachine } from "../../kv/kv-state-machine.ts";
+import type { KvResult } from "../../../kv/commands/kv-result.ts";
+import { KvStateMachine } from "../../../kv/kv-state-machine.ts";
 import type {
   DeferredEnvelope,
   HardState,
@@ -19,8 +19,8 @@ import type {
   Random,
   SnapshotChunk,
   SnapshotPoint,
-} from "../../raft/index.ts";
-import type { RaftCore } from "../../raft/index.ts";
+} from "../../../raft/index.ts";
+import type { RaftCore } from "../../../raft/index.ts";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
 import { SimDisk } from "../disk/sim-disk.ts";
 import { readAll, restoreInto } from "../store/whole-snapshot.ts";

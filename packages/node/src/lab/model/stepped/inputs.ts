@@ -1,6 +1,6 @@
 import type { InstallSnapshot } from "@quorate/wire";
 import { configurationOf, decodeConfiguration, encodeConfiguration } from "@quorate/wire";
-import type { ConfigurationCodec, ConfigurationTarget } from "../../raft/index.ts";
+import type { ConfigurationCodec, ConfigurationTarget } from "../../../raft/index.ts";
 
 /** Encodes configurations in the real wire format. */
 export const CODEC: ConfigurationCodec = {

@@ -6,8 +6,8 @@ import type {
   RecoveredState,
   SnapshotPoint,
   SnapshotSwitch,
-} from "../../raft/index.ts";
-import { assert } from "../../raft/index.ts";
+} from "../../../raft/index.ts";
+import { assert } from "../../../raft/index.ts";
 import type { HashAt } from "../checkers/chain-hash.ts";
 import { chainHash, EMPTY_CHAIN, UNKNOWN_CHAIN } from "../checkers/chain-hash.ts";
 import { DiskTrouble } from "./disk-trouble.ts";

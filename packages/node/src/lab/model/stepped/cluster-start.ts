@@ -1,8 +1,8 @@
 import type { Configuration, LogEntry, LogIndex, NodeId, Term } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
-import { encodeCommand } from "../../kv/commands/command-codec.ts";
-import type { RaftConfig } from "../../raft/index.ts";
-import { RaftCore } from "../../raft/index.ts";
+import { encodeCommand } from "../../../kv/commands/command-codec.ts";
+import type { RaftConfig } from "../../../raft/index.ts";
+import { RaftCore } from "../../../raft/index.ts";
 import type { DiskWriteTiming, ServerSetup } from "./cluster-server.ts";
 import { TICKS } from "./inputs.ts";
 

@@ -6,12 +6,12 @@ import type {
   NodeId,
   Term,
 } from "@quorate/wire";
-import type { PeerView, RaftView } from "../../../raft/index.ts";
+import type { PeerView, RaftView } from "../../../../raft/index.ts";
 import { checkLeaderCommits } from "./commit-rules.ts";
 import type { ExpectedReply } from "./expected-replies.ts";
 import type { Step, PendingStep, ClusterKnowledge, TermAt } from "./step.ts";
 import { requireRule } from "./step.ts";
-import { entrySizeBytes, UNAPPLIED_MAX_BYTES } from "../../../raft/index.ts";
+import { entrySizeBytes, UNAPPLIED_MAX_BYTES } from "../../../../raft/index.ts";
 
 /**
  * Whether this server must accept `from` as its leader, on receiving a message with this `term`

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { LogEntry, LogIndex, NodeId, RaftMessage, RequestId, Term } from "@quorate/wire";
-import type { KvResult } from "../../kv/commands/kv-result.ts";
-import type { ChangeOptions, ChangeResult, RaftCore, RaftView } from "../../raft/index.ts";
+import type { KvResult } from "../../../kv/commands/kv-result.ts";
+import type { ChangeOptions, ChangeResult, RaftCore, RaftView } from "../../../raft/index.ts";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
 import type { SteppedClusterSetup } from "./cluster-start.ts";
 import { initialServers } from "./cluster-start.ts";

@@ -1,5 +1,5 @@
 import type { LogIndex, NodeId } from "@quorate/wire";
-import type { RaftView } from "../../raft/index.ts";
+import type { RaftView } from "../../../raft/index.ts";
 import { requireInvariant } from "./invariant-violation.ts";
 
 /**

@@ -6,7 +6,7 @@ import type {
   RaftMessage,
   Term,
 } from "@quorate/wire";
-import type { RaftConfig, RaftView } from "../../../raft/index.ts";
+import type { RaftConfig, RaftView } from "../../../../raft/index.ts";
 import { requireInvariant } from "../invariant-violation.ts";
 
 /** An input to a node's Raft core. Nothing else changes the core's state. */

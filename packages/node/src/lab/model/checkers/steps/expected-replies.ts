@@ -6,7 +6,7 @@ import type {
   RaftMessage,
   Term,
 } from "@quorate/wire";
-import type { Envelope, Output } from "../../../raft/index.ts";
+import type { Envelope, Output } from "../../../../raft/index.ts";
 import { requireRule } from "./step.ts";
 
 /** The reply that Figures 2 and 13 of the Raft paper prescribe. */
