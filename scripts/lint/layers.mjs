@@ -23,7 +23,7 @@ export const LAYERS = {
   },
   node: {
     core: ["raft", "ports"],
-    state: ["budget", "handlers", "kv", "storage", "transport", "trace", "driver"],
+    state: ["budget", "kv", "handlers", "storage", "transport", "trace", "driver"],
     member: ["config", "reports", "faults", "security", "membership"],
     service: ["service", "maintenance", "recovery", "archive"],
     "front ends": ["monitoring", "api", "founding"],
@@ -51,22 +51,21 @@ export const INNER_LAYERS = {
     "state",
     "transaction",
     "snapshot",
+    "machine",
+    "application",
   ],
+  handlers: ["messages", "object-state", "timers", "calls", "side-thread", "child", "parent"],
   storage: ["failures", "contracts", "snapshot", "log", "directory", "thread"],
 };
 
 /** Lowest first. A package's source may import only the packages before it. */
 const PACKAGES = Object.keys(LAYERS);
 
-/** Released entry points of wire that only forward to the packages above it. */
-const FORWARDED = /^@quorate\/wire\/(?:client|credentials|history)$/u;
-
 const SOURCE = /^.*\/packages\/(\w+)\/src\/(?:([^/]+)\/)?(?:([^/]+)\/)?/u;
 
 function packageViolationOf(name, specifier) {
   const [scope, target] = specifier.split("/");
   if (scope !== "@quorate") return null;
-  if (FORWARDED.test(specifier)) return "Import @quorate/client or @quorate/checker instead.";
   const below = PACKAGES.slice(0, PACKAGES.indexOf(name));
   return below.includes(target)
     ? null

@@ -3,13 +3,13 @@ import { configurationOf, encodeConfiguration } from "@quorate/wire";
 import { SeededRandom } from "@quorate/wire/random";
 import { isDeepStrictEqual } from "node:util";
 import { crc32 } from "node:zlib";
-import { KeyWrites } from "../../../packages/node/src/handlers/key-writes.ts";
-import { encodeOutcome } from "../../../packages/node/src/handlers/outcome.ts";
+import { KeyWrites } from "../../../packages/node/src/kv/machine/key-writes.ts";
+import { encodeOutcome } from "../../../packages/node/src/kv/machine/outcome.ts";
 import {
   decodeCommand,
   encodeCommand,
 } from "../../../packages/node/src/kv/commands/command-codec.ts";
-import type { Application } from "../../../packages/node/src/kv/application.ts";
+import type { Application } from "../../../packages/node/src/ports/application.ts";
 import type {
   CommandEnvelope,
   DecodedCommand,

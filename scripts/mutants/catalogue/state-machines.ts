@@ -5,7 +5,7 @@ const SIMULATED = { rule: "store", test: "packages/sim/test/state-machines.slow.
 /** The simulation finds these too, but some only after more runs than its test makes. */
 const KEY_READS = {
   rule: "store",
-  test: "packages/node/test/applications/key-reads.test.ts",
+  test: "packages/node/test/state-machines/key-reads.test.ts",
 } as const;
 
 /** It loses nothing, but one timer ends the handlers' process for ever. */
@@ -22,7 +22,7 @@ export const UNSAFE_STATE_MACHINE_MUTANTS: readonly Mutant[] = [
   {
     ...SIMULATED,
     name: "effects-apply-to-any-base",
-    file: `${SOURCE}/kv/logged-machine.ts`,
+    file: `${SOURCE}/kv/machine/logged-machine.ts`,
     find: "base === this.#version && ",
     replace: "",
   },
@@ -43,21 +43,21 @@ export const UNSAFE_STATE_MACHINE_MUTANTS: readonly Mutant[] = [
   {
     ...SIMULATED,
     name: "timer-runs-twice",
-    file: `${SOURCE}/handlers/handler-host.ts`,
+    file: `${SOURCE}/handlers/calls/handler-host.ts`,
     find: "if (timerId !== null) scope?.removeTimer(timerId);",
     replace: "if (timerId !== null && (terms?.index ?? 0) % 8 > 0) scope?.removeTimer(timerId);",
   },
   {
     ...SIMULATED,
     name: "failed-timer-is-dropped",
-    file: `${SOURCE}/handlers/handler-host.ts`,
+    file: `${SOURCE}/handlers/calls/handler-host.ts`,
     find: 'if (status === "refused") scope.removeTimer(id);',
     replace: "if (status !== null) scope.removeTimer(id);",
   },
   {
     ...SIMULATED,
     name: "first-death-blames-a-neighbour",
-    file: `${SOURCE}/handlers/suspects.ts`,
+    file: `${SOURCE}/handlers/parent/suspects.ts`,
     find: 'return { kind: "stateLost" };',
     replace:
       'return batch.calls.length > 0 ? { kind: "interrupted", position: 0, reason } : { kind: "stateLost" };',
@@ -65,14 +65,14 @@ export const UNSAFE_STATE_MACHINE_MUTANTS: readonly Mutant[] = [
   {
     ...SIMULATED,
     name: "equal-timers-run-by-id",
-    file: `${SOURCE}/handlers/timer-index.ts`,
+    file: `${SOURCE}/handlers/timers/timer-index.ts`,
     find: "a.serial < b.serial",
     replace: "a.id < b.id",
   },
   {
     ...SIMULATED,
     name: "key-without-its-effects",
-    file: `${SOURCE}/handlers/handler-host.ts`,
+    file: `${SOURCE}/handlers/calls/handler-host.ts`,
     find: "thrown = error;\n        scope = null;",
     replace: "thrown = error;",
   },
@@ -82,7 +82,7 @@ export const UNSAFE_STATE_MACHINE_MUTANTS: readonly Mutant[] = [
     file: `${SOURCE}/service/state-machine/state-copy.ts`,
     find: "(!isCommitted || this.#isBusy)",
     replace: "!isCommitted",
-    test: "packages/node/test/applications/state-machine-availability.slow.test.ts",
+    test: "packages/node/test/state-machines/availability.slow.test.ts",
   },
 ];
 
@@ -144,7 +144,7 @@ export const STATE_MACHINE_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/maintenance/unfit-leader-hand-over.ts",
     find: " && peer.stateMachineActivity?.failure === undefined",
     replace: "",
-    test: "packages/node/test/applications/state-machine-failures.slow.test.ts",
+    test: "packages/node/test/state-machines/failures.slow.test.ts",
   },
   {
     rule: "store",

@@ -7,14 +7,14 @@ import type {
   BackupHeader,
 } from "@quorate/wire/backup";
 import { BackupError } from "@quorate/wire/backup";
-import { compactState } from "../handlers/effects.ts";
-import { ApplicationError } from "../kv/application-error.ts";
+import { compactState } from "../handlers/object-state/effects.ts";
+import { ApplicationError } from "../kv/application/application-error.ts";
 import { upgradeLevelOf } from "../kv/commands/command-codec.ts";
 import { hasApplicationAnswer, type KvResult } from "../kv/commands/kv-result.ts";
 import { formatNumberOfLevel, hasFeature, NEWEST_LEVEL } from "../kv/primitives/features.ts";
 import { KvStateMachine } from "../kv/kv-state-machine.ts";
-import { LoggedMachine } from "../kv/logged-machine.ts";
-import { LoggedStateReader } from "../kv/logged-state-reader.ts";
+import { LoggedMachine } from "../kv/machine/logged-machine.ts";
+import { LoggedStateReader } from "../kv/machine/logged-state-reader.ts";
 import type { KvRestorer } from "../kv/snapshot/kv-restorer.ts";
 import type { Clock } from "../ports/clock.ts";
 import { BackupStream } from "../service/backup/backup-stream.ts";

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { ConfigError } from "../config/config-error.ts";
 import { checkApplicationModule, loadApplication } from "../embedding/application-module.ts";
-import { LoggedMachine } from "../kv/logged-machine.ts";
+import { LoggedMachine } from "../kv/machine/logged-machine.ts";
 
 /**
  * How long to wait after loading the module, so that errors from asynchronous work that it started

@@ -1,5 +1,5 @@
 import type { Credentials } from "@quorate/client/lib";
-import type { AnyApplication } from "../kv/application.ts";
+import type { AnyApplication } from "../ports/application.ts";
 
 export interface NodeOptions {
   /** Name of this node. Names cannot be reused within a cluster. */

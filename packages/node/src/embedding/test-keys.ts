@@ -1,8 +1,7 @@
-import { bytesOf, textOf, latin1 } from "../handlers/byte-strings.ts";
-import type { KeyAnswer, KeyRead } from "../handlers/handler-runner.ts";
-import { decodeKeyWrites, type KeyWrite } from "../handlers/key-writes.ts";
-import { applyCommandWrites } from "../kv/command-writes.ts";
-import { answerReads } from "../kv/handler-reads.ts";
+import { bytesOf, textOf, latin1 } from "../kv/machine/byte-strings.ts";
+import { type KeyAnswer, type KeyRead, answerReads } from "../kv/machine/handler-reads.ts";
+import { decodeKeyWrites, type KeyWrite } from "../kv/machine/key-writes.ts";
+import { applyCommandWrites } from "../kv/machine/command-writes.ts";
 import { visitRange } from "../kv/mvcc/key-range.ts";
 import { leaseIdOf } from "../kv/primitives/lease-id.ts";
 import { KvState } from "../kv/state/kv-state.ts";

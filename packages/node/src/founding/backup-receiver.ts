@@ -1,7 +1,7 @@
 import type { OriginId, RestorePlan, UploadReply, UploadRequest } from "@quorate/wire";
 import { QuorateError } from "@quorate/wire";
 import { BackupError } from "@quorate/wire/backup";
-import { ApplicationError } from "../kv/application-error.ts";
+import { ApplicationError } from "../kv/application/application-error.ts";
 import { forceGarbageCollection } from "../kv/memory/dropped-memory.ts";
 import type { Log } from "../reports/log.ts";
 import type { RestoreDependencies } from "./backup-loader.ts";

@@ -4,7 +4,7 @@ import type { Listener, ListenOptions, NetworkStack } from "@quorate/wire/net";
 import { NativeClients } from "../api/native/native-clients.ts";
 import { MemoryBudget } from "../budget/memory-budget.ts";
 import { clientBudgetFor } from "../config/memory-quota.ts";
-import type { AnyApplication } from "../kv/application.ts";
+import type { AnyApplication } from "../ports/application.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
 import type { Log } from "../reports/log.ts";

@@ -4,8 +4,8 @@ import { join } from "node:path";
 import type { LogIndex } from "@quorate/wire";
 
 import { KvStateMachine } from "../kv/kv-state-machine.ts";
-import { LoggedMachine } from "../kv/logged-machine.ts";
-import { LoggedStateReader } from "../kv/logged-state-reader.ts";
+import { LoggedMachine } from "../kv/machine/logged-machine.ts";
+import { LoggedStateReader } from "../kv/machine/logged-state-reader.ts";
 import type { KvRestorer } from "../kv/snapshot/kv-restorer.ts";
 import { KvSnapshotError } from "../kv/encoding/snapshot-error.ts";
 import { unusableSnapshot } from "../server/unusable-snapshot.ts";

@@ -1,7 +1,7 @@
 import { readdirSync } from "node:fs";
 import { SOFTWARE_VERSION } from "@quorate/wire";
 import { usableMemoryBytes } from "../config/memory-quota.ts";
-import { cpuSeconds, residentBytes } from "../handlers/handler-usage.ts";
+import { cpuSeconds, residentBytes } from "../handlers/parent/handler-usage.ts";
 import type { AccessState } from "../kv/access/access-state.ts";
 import { ADMIN_RIGHTS } from "../kv/access/rights.ts";
 import type { ExpiringCredential } from "../security/expiry.ts";

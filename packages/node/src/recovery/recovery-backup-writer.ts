@@ -1,8 +1,8 @@
 import type { BackupHeader } from "@quorate/wire/backup";
 import { asError } from "@quorate/wire/text";
-import type { AnyApplication } from "../kv/application.ts";
+import type { AnyApplication } from "../ports/application.ts";
 import { decodeCommand } from "../kv/commands/command-codec.ts";
-import { preservingApplicationState } from "../kv/application-copy.ts";
+import { preservingApplicationState } from "../kv/application/application-copy.ts";
 import { KvStateMachine } from "../kv/kv-state-machine.ts";
 import { WORK_BUDGET_PER_TURN } from "../ports/work.ts";
 import { forceGarbageCollection } from "../kv/memory/dropped-memory.ts";

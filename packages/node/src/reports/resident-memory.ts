@@ -1,4 +1,4 @@
-import { residentBytes } from "../handlers/handler-usage.ts";
+import { residentBytes } from "../handlers/parent/handler-usage.ts";
 import type { Clock } from "../ports/clock.ts";
 
 /** How long a reading is cached. Each one costs a system call and parsing. */

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { ListCluster } from "./list-cluster.ts";
+import { ListCluster } from "../state-machines/list-cluster.ts";
 import { test } from "./scene.ts";
 
 test("stale reads: a limit that no member can meet gets a linearizable read", async (scene) => {

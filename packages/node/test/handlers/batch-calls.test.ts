@@ -2,11 +2,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defineStateMachine } from "@quorate/client/lib";
 import { readReplyValue, stateMachineCodeOf } from "@quorate/wire";
-import { decodeState, NO_EFFECTS } from "../../src/handlers/effects.ts";
-import { HandlerHost } from "../../src/handlers/handler-host.ts";
-import type { Batch } from "../../src/handlers/handler-runner.ts";
-import { decodeOutcome } from "../../src/handlers/outcome.ts";
-import { StateJournal } from "../../src/handlers/state-journal.ts";
+import { decodeState } from "../../src/handlers/object-state/effects.ts";
+import { NO_EFFECTS } from "../../src/kv/machine/encoded-state.ts";
+import { HandlerHost } from "../../src/handlers/calls/handler-host.ts";
+import type { Batch } from "../../src/handlers/messages/call-batch.ts";
+import { decodeOutcome } from "../../src/kv/machine/outcome.ts";
+import { StateJournal } from "../../src/kv/machine/state-journal.ts";
 
 const createState = () => ({ list: [1, 2, 3], set: new Set([1]), map: new Map([[1, "a"]]) });
 type State = ReturnType<typeof createState>;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { BatchTime } from "../../src/handlers/batch-time.ts";
+import { BatchTime } from "../../src/handlers/child/batch-time.ts";
 
 test("batch time: waiting for keys and looking ahead leave a batch its time", () => {
   const time = new BatchTime();

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { PassThrough } from "node:stream";
 import { test } from "node:test";
-import { HandlerOutput } from "../../src/handlers/handler-output.ts";
+import { HandlerOutput } from "../../src/handlers/parent/handler-output.ts";
 
 const MIB = 2 ** 20;
 

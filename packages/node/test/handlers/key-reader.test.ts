@@ -11,14 +11,14 @@ import {
 import { SeededRandom } from "@quorate/wire/random";
 import { z } from "zod";
 import { testStateMachine } from "../../src/embedding/test-state-machine.ts";
-import { NO_EFFECTS } from "../../src/handlers/effects.ts";
-import { HandlerHost } from "../../src/handlers/handler-host.ts";
-import type { Batch, KeyRead } from "../../src/handlers/handler-runner.ts";
-import { decodeOutcome } from "../../src/handlers/outcome.ts";
-import { applyCommandWrites } from "../../src/kv/command-writes.ts";
-import { answerReads } from "../../src/kv/handler-reads.ts";
+import { NO_EFFECTS } from "../../src/kv/machine/encoded-state.ts";
+import { HandlerHost } from "../../src/handlers/calls/handler-host.ts";
+import type { Batch } from "../../src/handlers/messages/call-batch.ts";
+import { type KeyRead, answerReads } from "../../src/kv/machine/handler-reads.ts";
+import { decodeOutcome } from "../../src/kv/machine/outcome.ts";
+import { applyCommandWrites } from "../../src/kv/machine/command-writes.ts";
 import { KvState } from "../../src/kv/state/kv-state.ts";
-import { drawSteps, keysMachine, type Step } from "../applications/keys-cluster.ts";
+import { drawSteps, keysMachine, type Step } from "../state-machines/keys-cluster.ts";
 
 const Account = z.object({ tags: z.array(z.string()), balance: z.number() });
 const PREFIXES = { keyPrefixes: ["k/"] };

@@ -4,11 +4,12 @@ import { test } from "node:test";
 import { Worker } from "node:worker_threads";
 import { inflateRawSync } from "node:zlib";
 import { packData, unpackData } from "@quorate/wire";
-import { LEAN, type LeanRoot, NO_EFFECTS } from "../../src/handlers/effects.ts";
-import type { Listing } from "../../src/handlers/handler-runner.ts";
-import { buildListing } from "../../src/handlers/listing.ts";
-import { MissingCommands } from "../../src/handlers/timer-views.ts";
-import { timersOf } from "../../src/handlers/stored-timer.ts";
+import { LEAN, type LeanRoot } from "../../src/handlers/object-state/effects.ts";
+import { NO_EFFECTS } from "../../src/kv/machine/encoded-state.ts";
+import type { Listing } from "../../src/handlers/messages/side-jobs.ts";
+import { buildListing } from "../../src/handlers/side-thread/listing.ts";
+import { MissingCommands } from "../../src/handlers/timers/timer-views.ts";
+import { timersOf } from "../../src/handlers/timers/stored-timer.ts";
 
 function list(state: object, selector = ""): Listing {
   const image = packData([Object.keys(state), state]);

@@ -10,10 +10,11 @@ import {
   stateMachineCodeOf,
   unpackData,
 } from "@quorate/wire";
-import { compactState, NO_EFFECTS } from "../../src/handlers/effects.ts";
-import { HandlerHost } from "../../src/handlers/handler-host.ts";
-import { decodeOutcome } from "../../src/handlers/outcome.ts";
-import { StateJournal } from "../../src/handlers/state-journal.ts";
+import { compactState } from "../../src/handlers/object-state/effects.ts";
+import { NO_EFFECTS } from "../../src/kv/machine/encoded-state.ts";
+import { HandlerHost } from "../../src/handlers/calls/handler-host.ts";
+import { decodeOutcome } from "../../src/kv/machine/outcome.ts";
+import { StateJournal } from "../../src/kv/machine/state-journal.ts";
 import { countValues, defineShapes, type Shape } from "./shapes-machine.ts";
 
 /** The heap varies by some 25 KB, which a state of this many values makes negligible. */

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type LeanObject, packData, setOwn, unpackData } from "@quorate/wire";
 import * as fc from "fast-check";
-import { PatchBuffer } from "../../src/handlers/patch-buffer.ts";
+import { PatchBuffer } from "../../src/handlers/object-state/patch-buffer.ts";
 
 const SIZE = fc.oneof({ weight: 6, arbitrary: fc.nat(2) }, { weight: 1, arbitrary: fc.nat(9000) });
 const lean = (value: object) => unpackData(packData(value), { isLean: true }) as LeanObject;

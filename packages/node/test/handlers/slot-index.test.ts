@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type LeanObject, packData, unpackData } from "@quorate/wire";
-import { LEAN } from "../../src/handlers/effects.ts";
-import { SlotIndex } from "../../src/handlers/slot-index.ts";
+import { LEAN } from "../../src/handlers/object-state/effects.ts";
+import { SlotIndex } from "../../src/handlers/object-state/slot-index.ts";
 
 const leanSet = (size: number) =>
   unpackData(packData(new Set(Array.from({ length: size }).keys())), LEAN) as LeanObject;

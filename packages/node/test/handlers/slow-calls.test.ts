@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SlowCalls } from "../../src/handlers/slow-calls.ts";
+import { SlowCalls } from "../../src/handlers/parent/slow-calls.ts";
 
 test("slow calls: the handler that took the most time in the last minute is named, and hiccups are not", () => {
   const calls = new SlowCalls("command");

@@ -13,8 +13,8 @@ import {
   PROGRESS_LENGTH,
   STEP,
   TIMEOUT_MS,
-} from "../../src/handlers/process-messages.ts";
-import { ThreadWatch } from "../../src/handlers/thread-watch.ts";
+} from "../../src/handlers/messages/process-messages.ts";
+import { ThreadWatch } from "../../src/handlers/child/thread-watch.ts";
 
 const MIB = 2 ** 20;
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogEntry } from "@quorate/wire";
-import type { Application } from "../../src/kv/application.ts";
+import type { Application } from "../../src/ports/application.ts";
 import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
-import { HostedApplication } from "../../src/kv/hosted-application.ts";
+import { HostedApplication } from "../../src/kv/application/hosted-application.ts";
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { KvSnapshotError } from "../../src/kv/encoding/snapshot-error.ts";

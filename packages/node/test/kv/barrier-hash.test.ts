@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defineStateMachine } from "@quorate/client/lib";
-import { ProcessRunner } from "../../src/handlers/process-runner.ts";
-import { ApplicationCost } from "../../src/kv/application-cost.ts";
-import { HostedApplication } from "../../src/kv/hosted-application.ts";
-import { LoggedMachine } from "../../src/kv/logged-machine.ts";
+import { ProcessRunner } from "../../src/handlers/parent/process-runner.ts";
+import { ApplicationCost } from "../../src/kv/application/application-cost.ts";
+import { HostedApplication } from "../../src/kv/application/hosted-application.ts";
+import { LoggedMachine } from "../../src/kv/machine/logged-machine.ts";
 import { SimClock } from "../server/sim-clock.ts";
 
 test("move to effects: a slow hash is computed at a barrier, and only there, although its budget is spent", () => {

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { SessionOperation } from "@quorate/wire";
 import { ENTRY_DATA_MAX_BYTES, KEY_MAX_BYTES, TTL_MAX_MS, VALUE_MAX_BYTES } from "@quorate/wire";
 import * as fc from "fast-check";
-import { decodeKeyWrites, KeyWrites } from "../../src/handlers/key-writes.ts";
+import { decodeKeyWrites, KeyWrites } from "../../src/kv/machine/key-writes.ts";
 import { decodeCommand, encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { CommandEnvelope, KvCommand } from "../../src/kv/commands/kv-command.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { setImmediate as turn } from "node:timers/promises";
-import type { StreamingApplication } from "../../src/kv/application.ts";
+import type { StreamingApplication } from "../../src/ports/application.ts";
 
 /** Keeps its commands, and saves each as a chunk. It fails if anything overlaps a load. */
 export class Lines implements StreamingApplication {

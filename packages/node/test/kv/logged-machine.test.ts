@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { packData } from "@quorate/wire";
-import { encodeOutcome } from "../../src/handlers/outcome.ts";
+import { encodeOutcome } from "../../src/kv/machine/outcome.ts";
 import type { MachineEntry } from "../../src/kv/commands/kv-command.ts";
-import { LoggedMachine } from "../../src/kv/logged-machine.ts";
+import { LoggedMachine } from "../../src/kv/machine/logged-machine.ts";
 
 const EMPTY = new Uint8Array(0);
 const ENTRY: MachineEntry = {

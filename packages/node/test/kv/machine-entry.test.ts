@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { LoggedMachine } from "../../src/kv/logged-machine.ts";
+import { LoggedMachine } from "../../src/kv/machine/logged-machine.ts";
 
 test("a state machine's entry takes effect from store level 11 on, and is refused below it", () => {
   const store = new KvStateMachine(new LoggedMachine());

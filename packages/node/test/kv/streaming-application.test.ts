@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
-import { preservingApplicationState } from "../../src/kv/application-copy.ts";
-import type { AnyApplication, StreamingApplication } from "../../src/kv/application.ts";
-import { HostedApplication } from "../../src/kv/hosted-application.ts";
+import { preservingApplicationState } from "../../src/kv/application/application-copy.ts";
+import type { AnyApplication, StreamingApplication } from "../../src/ports/application.ts";
+import { HostedApplication } from "../../src/kv/application/hosted-application.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import type { StateSnapshot } from "../../src/ports/state-machine.ts";
 import { systemClock } from "../../src/server/system-clock.ts";

@@ -3,7 +3,7 @@ import type { TestContext } from "node:test";
 import type { ClientReply, ClientRequest, LeaseId, Operation } from "@quorate/wire";
 import { QuorateClient } from "@quorate/client/lib";
 import { eventually } from "@quorate/testkit/eventually";
-import type { Application } from "../../src/kv/application.ts";
+import type { Application } from "../../src/ports/application.ts";
 import { formatNumberOfLevel, NEWEST_LEVEL } from "../../src/kv/primitives/features.ts";
 import { type QuorateServer, startServer } from "../../src/server/server.ts";
 import { localConfigs } from "../server/local-servers.ts";

@@ -17,7 +17,7 @@ import { ManualTime } from "@quorate/testkit/manual-time";
 import { eventually, until } from "@quorate/testkit/eventually";
 import { LOGIN_DEADLINE_MS } from "../../src/api/native/request-gate.ts";
 import type { NodeConfig } from "../../src/config/node-config.ts";
-import type { AnyApplication } from "../../src/kv/application.ts";
+import type { AnyApplication } from "../../src/ports/application.ts";
 import type { Clock } from "../../src/ports/clock.ts";
 import { createLogger } from "../../src/reports/log.ts";
 import { type QuorateServer, startServer } from "../../src/server/server.ts";

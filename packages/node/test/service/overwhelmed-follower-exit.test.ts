@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { configurationOf } from "@quorate/wire";
-import { MachineActivity } from "../../src/handlers/machine-activity.ts";
-import { ApplicationError } from "../../src/kv/application-error.ts";
+import { MachineActivity } from "../../src/handlers/parent/machine-activity.ts";
+import { ApplicationError } from "../../src/kv/application/application-error.ts";
 import { OverwhelmedFollowerExit } from "../../src/service/state-machine/overwhelmed-follower-exit.ts";
 import { viewOf } from "../model/checkers/view-of.ts";
 import { SimClock } from "../server/sim-clock.ts";

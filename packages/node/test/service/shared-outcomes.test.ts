@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { packData } from "@quorate/wire";
-import { NO_EFFECTS } from "../../src/handlers/effects.ts";
-import { countKeyWrites, encodeOutcome } from "../../src/handlers/outcome.ts";
-import { joinRecords } from "../../src/handlers/records.ts";
+import { NO_EFFECTS } from "../../src/kv/machine/encoded-state.ts";
+import { countKeyWrites, encodeOutcome } from "../../src/kv/machine/outcome.ts";
+import { joinRecords } from "../../src/kv/encoding/records.ts";
 import { decodeCommand, encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { BatchableChange, KvCommand } from "../../src/kv/commands/kv-command.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { LoggedMachine } from "../../src/kv/logged-machine.ts";
+import { LoggedMachine } from "../../src/kv/machine/logged-machine.ts";
 import type { StateSnapshot } from "../../src/ports/state-machine.ts";
 import { describeEachCommand, describeEntry } from "../../src/reports/entry-text.ts";
 import { systemClock } from "../../src/server/system-clock.ts";

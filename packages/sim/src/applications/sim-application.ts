@@ -3,7 +3,7 @@ import type {
   CommandContext,
   QueryHandler,
   StreamingApplication,
-} from "@quorate/node/internal/kv/application";
+} from "@quorate/node/internal/ports/application";
 import type { BootContext } from "../machine/node-settings.ts";
 
 const SNAPSHOT_CHUNKS = 4;

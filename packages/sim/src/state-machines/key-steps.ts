@@ -1,5 +1,5 @@
 import type { CommandHandlerContext } from "@quorate/client/lib";
-import { AFTER_UPGRADE } from "@quorate/node/internal/handlers/key-view";
+import { AFTER_UPGRADE } from "@quorate/node/internal/handlers/calls/key-view";
 import type { SeededRandom } from "@quorate/wire/random";
 
 /** Handlers and clients both write the keys under this. They are few, so that most writes conflict. */

@@ -1,10 +1,11 @@
 import { isDeepStrictEqual } from "node:util";
-import { decodeState, type EncodedState } from "@quorate/node/internal/handlers/effects";
+import { decodeState } from "@quorate/node/internal/handlers/object-state/effects";
+import type { EncodedState } from "@quorate/node/internal/kv/machine/encoded-state";
 import {
   readTimer,
   type StoredTimer,
   TIMERS_AT,
-} from "@quorate/node/internal/handlers/stored-timer";
+} from "@quorate/node/internal/handlers/timers/stored-timer";
 import type { KvStateMachine } from "@quorate/node/internal/kv/kv-state-machine";
 import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
 import type { KeyChecker } from "./key-checker.ts";

@@ -5,7 +5,7 @@ import type { AccessControl } from "../access/access-control.ts";
 import type { ServiceDependencies } from "../member-parts.ts";
 import type { Refusal } from "../refusal.ts";
 import type { Caller, RequestContext } from "../request-context.ts";
-import { ModuleKeys } from "../../kv/module-keys.ts";
+import { ModuleKeys } from "../../kv/machine/module-keys.ts";
 import { QueryEvaluator } from "../state-machine/query-evaluator.ts";
 import { describeMissingWrite } from "../writes/missing-writes.ts";
 import { QUERY_WORK_PER_MS, QueryWaiters } from "./query-waiters.ts";

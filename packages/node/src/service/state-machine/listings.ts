@@ -1,5 +1,5 @@
 import type { ListingReply, ReadListingRequest } from "@quorate/wire";
-import type { Listing } from "../../handlers/handler-runner.ts";
+import type { Listing } from "../../handlers/messages/side-jobs.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { ServiceDependencies } from "../member-parts.ts";
 import type { Refusal } from "../refusal.ts";

@@ -1,6 +1,6 @@
 import type { NodeId, NodeStatus } from "@quorate/wire";
 import { pacedMs } from "@quorate/wire";
-import { ApplicationError } from "../../kv/application-error.ts";
+import { ApplicationError } from "../../kv/application/application-error.ts";
 import type { Timer } from "../../ports/clock.ts";
 import { hasQuorum } from "../../raft/index.ts";
 import type { Forwarder } from "../forwarding/forwarder.ts";

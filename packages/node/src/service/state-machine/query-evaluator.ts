@@ -1,5 +1,5 @@
-import type { BatchResult } from "../../handlers/handler-runner.ts";
-import { interruptedReply } from "../../handlers/outcome.ts";
+import type { BatchResult } from "../../handlers/messages/call-batch.ts";
+import { interruptedReply } from "../../kv/machine/outcome.ts";
 import type { ServiceDependencies } from "../member-parts.ts";
 import type { Refusal } from "../refusal.ts";
 import { CallQueue } from "./call-queue.ts";

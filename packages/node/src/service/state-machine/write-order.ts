@@ -1,6 +1,6 @@
-import { mayBeLeaseOfCommands } from "../../kv/command-writes.ts";
-import type { LoggedMachine } from "../../kv/logged-machine.ts";
-import { ModuleKeys } from "../../kv/module-keys.ts";
+import { mayBeLeaseOfCommands } from "../../kv/machine/command-writes.ts";
+import type { LoggedMachine } from "../../kv/machine/logged-machine.ts";
+import { ModuleKeys } from "../../kv/machine/module-keys.ts";
 import { hasFeature } from "../../kv/primitives/features.ts";
 import type { ServiceDependencies } from "../member-parts.ts";
 import type { WriteRequest, WriteRequests } from "../writes/write-requests.ts";

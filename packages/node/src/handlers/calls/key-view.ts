@@ -1,0 +1,244 @@
+import { latin1, quoteKey } from "../../kv/machine/byte-strings.ts";
+import type { DraftTerms, ReadKeys } from "../messages/call-batch.ts";
+import type { KeyRead } from "../../kv/machine/handler-reads.ts";
+
+const PAGE_MIN_KEYS = 32;
+const PAGE_MAX_KEYS = 4096;
+const FETCHED_MAX_BYTES = 4 * 1024 * 1024;
+const STRING_OVERHEAD_BYTES = 64;
+/** Made once, because a stack costs more than a handler. */
+const NOT_FETCHED = new Error("this run of the handler is discarded");
+
+/** Byte strings. Null is a deleted key. */
+type Writes = ReadonlyMap<string, string | null>;
+
+export interface RangeBounds {
+  readonly from: string;
+  /** Exclusive. */
+  readonly to: string;
+  readonly isReverse: boolean;
+  /** How many keys the handler has said that it takes. */
+  takenCount: number;
+}
+
+interface Page {
+  /** Keys and values in turn. */
+  readonly pairs: readonly string[];
+  readonly rest: string | null;
+}
+
+/** What one batch has written. The base after its outcomes is known once the next batch begins. */
+interface BatchWrites {
+  readonly keys: string[];
+  endBase: number;
+}
+
+/**
+ * The keys as a batch sees them: those of the store, under the draft's writes that the store may not
+ * have applied yet. A key that is in neither place costs a trip to Raft's thread.
+ */
+export class KeyView {
+  tripCount = 0;
+  /** While this is set, a read that would need a trip is added to it, and throws. */
+  wanted: Map<string, KeyRead> | null = null;
+  #readKeys: ReadKeys = () => null;
+  #draft: DraftTerms | undefined;
+  readonly #inFlight = new Map<
+    string,
+    { readonly value: string | null; readonly by: BatchWrites }
+  >();
+  /** The keys of `#inFlight`, once a range of this batch has needed them. */
+  #sortedInFlight: string[] | null = null;
+  /** Oldest first. */
+  #batches: BatchWrites[] = [];
+  readonly #values = new Map<string, string | null>();
+  readonly #pages = new Map<string, Page>();
+  readonly #leasedKeys = new Set<string>();
+  #fetchedBytes = 0;
+
+  beginBatch(draft: DraftTerms | undefined, readKeys: ReadKeys): void {
+    if (draft === undefined || draft.barrierIndex !== this.#draft?.barrierIndex) {
+      this.#inFlight.clear();
+      this.#batches = [];
+    } else (this.#batches.at(-1) as BatchWrites).endBase = draft.nextBase;
+    while ((this.#batches[0]?.endBase ?? Infinity) <= (draft?.appliedBase ?? 0)) {
+      const applied = this.#batches.shift() as BatchWrites;
+      applied.keys.forEach(
+        (key) => this.#inFlight.get(key)?.by === applied && this.#inFlight.delete(key),
+      );
+    }
+    this.#batches.push({ keys: [], endBase: Infinity });
+    this.#draft = draft;
+    this.#readKeys = readKeys;
+    this.#sortedInFlight = null;
+    this.#leasedKeys.clear();
+    this.#forgetFetched();
+  }
+
+  addOutcome(writes: Writes): void {
+    const by = this.#batches.at(-1) as BatchWrites;
+    writes.forEach((value, key) => {
+      const sorted = this.#sortedInFlight;
+      if (sorted !== null && !this.#inFlight.has(key)) {
+        sorted.splice(countBelow(sorted, key), 0, key);
+      }
+      this.#inFlight.set(key, { value, by });
+      by.keys.push(key);
+    });
+  }
+
+  /** Makes one trip, which answers at least the first read. Returns false if the store cannot answer. */
+  fetch(reads: readonly KeyRead[]): boolean {
+    if (this.#fetchedBytes > FETCHED_MAX_BYTES) this.#forgetFetched();
+    this.tripCount += 1;
+    const answer = this.#readKeys(reads);
+    if (answer === null) return false;
+    let at = 0;
+    const next = (): string => {
+      const text = latin1(answer.records[at++] as Uint8Array);
+      this.#fetchedBytes += STRING_OVERHEAD_BYTES + text.length;
+      return text;
+    };
+    answer.counts.forEach((count, position) => {
+      const read = reads[position] as KeyRead;
+      const id = idOf(read);
+      this.#fetchedBytes += STRING_OVERHEAD_BYTES + id.length;
+      if (typeof read === "string") return void this.#values.set(id, count === 0 ? null : next());
+      const pairs = Array.from({ length: count }, next);
+      this.#pages.set(id, { pairs, rest: answer.rests[position] ?? null });
+    });
+    answer.leasedKeys.forEach((key) => this.#leasedKeys.add(key));
+    return true;
+  }
+
+  get(key: string): string | null {
+    const value = this.peek(key);
+    if (this.#leasedKeys.size > 0 && !this.#inFlight.has(key)) this.#checkLease(key);
+    return value;
+  }
+
+  prefetch(keys: IteratorObject<string>): void {
+    const missing = keys
+      .filter((key) => !this.#inFlight.has(key) && !this.#values.has(key))
+      .toArray();
+    if (missing.length > 1) this.fetch(missing);
+  }
+
+  /** For the engine itself, whose decision a lease's end cannot make wrong. */
+  peek(key: string): string | null {
+    const written = this.#inFlight.get(key);
+    if (written !== undefined) return written.value;
+    const fetched = this.#values.get(key);
+    if (fetched !== undefined) return fetched;
+    this.#miss(key);
+    return this.#values.get(key) as string | null;
+  }
+
+  /** Merges the store's keys of the range, the writes in flight, and `own`. */
+  *range(bounds: RangeBounds, own: Writes): Generator<[string, string], undefined> {
+    const { from, to, isReverse } = bounds;
+    const stored = new PageCursor((read) => this.#page(read), bounds);
+    // Going through a range twice would cost more than the trips that it might save.
+    if (this.wanted !== null) this.#discardRun();
+    const isInside = (key: string | undefined): boolean =>
+      key !== undefined && key >= from && key < to;
+    const first = (a: string | undefined, b: string | undefined): string | undefined =>
+      a === undefined || (b !== undefined && b < a !== isReverse) ? b : a;
+    const inFlight = (this.#sortedInFlight ??= Array.from(this.#inFlight.keys()).sort());
+    // The next one is last.
+    const ownKeys = Array.from(own.keys()).filter(isInside).sort();
+    if (!isReverse) ownKeys.reverse();
+    let at = isReverse ? countBelow(inFlight, to) - 1 : countBelow(inFlight, from);
+    for (;;) {
+      const written = isInside(inFlight[at]) ? inFlight[at] : undefined;
+      const key = first(first(stored.key(), written), ownKeys.at(-1));
+      if (key === undefined) return;
+      let value = key === stored.key() ? stored.take() : null;
+      if (key === written) {
+        value = this.peek(key);
+        at += isReverse ? -1 : 1;
+      } else if (!own.has(key)) this.#checkLease(key);
+      if (own.has(key)) value = own.get(ownKeys.pop() as string) ?? null;
+      if (value !== null) yield [key, value];
+    }
+  }
+
+  #page(read: KeyRead): Page {
+    const id = idOf(read);
+    if (!this.#pages.has(id)) this.#miss(read);
+    return this.#pages.get(id) as Page;
+  }
+
+  #miss(read: KeyRead): void {
+    if (this.wanted === null && this.fetch([read])) return;
+    this.wanted?.set(idOf(read), read);
+    this.#discardRun();
+  }
+
+  #discardRun(): never {
+    // A handler that catches this may loop until a read succeeds, so its later ones make their trips.
+    this.wanted = null;
+    throw NOT_FETCHED;
+  }
+
+  #checkLease(key: string): void {
+    if (!this.#leasedKeys.has(key)) return;
+    throw new RangeError(`the key ${quoteKey(key)} has a lease, and ${AFTER_UPGRADE}`);
+  }
+
+  #forgetFetched(): void {
+    this.#values.clear();
+    this.#pages.clear();
+    this.#fetchedBytes = 0;
+  }
+}
+
+export const AFTER_UPGRADE =
+  "commands can use leases and TTLs only in data format 15: upgrade every member, and run quorate finish-upgrade";
+
+/** Reads a range of the store in pages that grow, because most handlers take only a few keys. */
+class PageCursor {
+  readonly #fetch: (read: KeyRead) => Page;
+  readonly #bounds: [from: string, to: string];
+  #limit: number;
+  #page: Page;
+  #at = 0;
+
+  constructor(fetch: (read: KeyRead) => Page, { from, to, isReverse, takenCount }: RangeBounds) {
+    this.#fetch = fetch;
+    this.#bounds = [from, to];
+    this.#limit =
+      (isReverse ? -1 : 1) * Math.min(PAGE_MAX_KEYS, Math.max(PAGE_MIN_KEYS, takenCount));
+    this.#page = fetch([from, to, this.#limit]);
+  }
+
+  /** Undefined at the end. */
+  key(): string | undefined {
+    while (this.#at === this.#page.pairs.length && this.#page.rest !== null) {
+      this.#bounds[this.#limit < 0 ? 1 : 0] = this.#page.rest;
+      this.#limit = Math.sign(this.#limit) * Math.min(PAGE_MAX_KEYS, 4 * Math.abs(this.#limit));
+      this.#page = this.#fetch([this.#bounds[0], this.#bounds[1], this.#limit]);
+      this.#at = 0;
+    }
+    return this.#page.pairs[this.#at];
+  }
+
+  take(): string {
+    return this.#page.pairs[(this.#at += 2) - 1] as string;
+  }
+}
+
+/** No byte string has this separator. */
+function idOf(read: KeyRead): string {
+  return typeof read === "string" ? read : read.join("\u0100");
+}
+
+function countBelow(sorted: readonly string[], key: string): number {
+  let low = 0;
+  for (let high = sorted.length; low < high;) {
+    const middle = (low + high) >>> 1;
+    if ((sorted[middle] as string) < key) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

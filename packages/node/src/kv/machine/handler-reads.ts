@@ -1,0 +1,90 @@
+import { bytesOf, latin1 } from "./byte-strings.ts";
+import { WORK_BUDGET_PER_TURN } from "../../ports/work.ts";
+import { keyAfter, visitRangeUntilWorkLimit } from "../mvcc/key-range.ts";
+import { visitDescending } from "../mvcc/range-reader.ts";
+import type { VersionStore } from "../mvcc/version-store.ts";
+import { NO_SLOT } from "../mvcc/version-table.ts";
+
+/** One trip of a handler costs Raft's thread about a millisecond at most. */
+const TRIP_MAX_WORK = WORK_BUDGET_PER_TURN / 10;
+const TRIP_MAX_BYTES = 256 * 1024;
+const WORK_PER_KEY = 20;
+
+/** One key, or a range, as byte strings. A negative limit reads from the range's end. */
+export type KeyRead = string | readonly [from: string, to: string, limit: number];
+
+export interface KeyAnswer {
+  /** For at least the first read: how many of the records are its. */
+  readonly counts: number[];
+  /** By read: the bound at which its range goes on. */
+  readonly rests: (string | null)[];
+  /** The keys that have a lease, if the draft may not use leases. */
+  readonly leasedKeys: string[];
+  /** A key's value, or a range's keys and values in turn. */
+  readonly records: Uint8Array[];
+}
+
+interface ReadPoint {
+  /** It must still be readable. */
+  readonly revision: number;
+  readonly listsLeasedKeys: boolean;
+}
+
+/** Answers as many reads as one trip may. The records are valid only until the next entry is applied. */
+export function answerReads(
+  versions: VersionStore,
+  reads: readonly KeyRead[],
+  { revision, listsLeasedKeys }: ReadPoint,
+): KeyAnswer {
+  const answer: KeyAnswer = { counts: [], rests: [], leasedKeys: [], records: [] };
+  const { records } = answer;
+  const [moment, workLimit] = [{ revision, sub: Infinity }, versions.work + TRIP_MAX_WORK];
+  let sizeBytes = 0;
+  const isSpent = (): boolean => sizeBytes >= TRIP_MAX_BYTES || versions.work >= workLimit;
+  const add = (version: number, hasKey = true): void => {
+    if (version === NO_SLOT) return;
+    if (hasKey) records.push(versions.keyOf(version));
+    records.push(versions.viewOf(version));
+    if (listsLeasedKeys && versions.hasLease(version)) {
+      answer.leasedKeys.push(latin1(versions.keyOf(version)));
+    }
+    sizeBytes += versions.bytesOf(version);
+    versions.work += WORK_PER_KEY;
+  };
+  /** Returns the bound at which the range goes on. */
+  const scan = ([from, to, limit]: Exclude<KeyRead, string>): Uint8Array | undefined => {
+    if (from >= to) return undefined;
+    const range = { key: bytesOf(from), rangeEnd: bytesOf(to) };
+    const fullLength = records.length + 2 * Math.abs(limit);
+    const page = {
+      add,
+      get isFull(): boolean {
+        return records.length >= fullLength || isSpent();
+      },
+    };
+    if (limit < 0) return visitDescending(versions, range, moment, page)?.rangeEnd;
+    let rest: Uint8Array | undefined;
+    // This scan skips whole leaves of deleted keys, which a queue leaves at its head.
+    const unscanned = visitRangeUntilWorkLimit(
+      versions,
+      { range, moment, workLimit },
+      (version) => {
+        add(version);
+        if (page.isFull) rest = keyAfter(versions.keyOf(version));
+        return rest === undefined;
+      },
+    );
+    return rest ?? unscanned?.key;
+  };
+  for (const read of reads) {
+    const lengthBefore = records.length;
+    if (typeof read === "string") add(versions.findAt(bytesOf(read), moment), false);
+    else {
+      const rest = scan(read);
+      if (rest !== undefined) answer.rests[answer.counts.length] = latin1(rest);
+    }
+    answer.counts.push(records.length - lengthBefore);
+    if (isSpent()) break;
+  }
+  return answer;
+}

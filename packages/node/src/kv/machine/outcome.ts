@@ -1,0 +1,59 @@
+import { encodeTypedReply, readCallName } from "@quorate/wire";
+import { NO_EFFECTS, type CallKind } from "./encoded-state.ts";
+import { endOfRecord, RECORD_HEADER_BYTES, writeRecord } from "../encoding/records.ts";
+
+/** No record begins with this byte, because none is that long. */
+const HAS_WRITES = 0xff;
+
+export interface Outcome {
+  readonly reply: Uint8Array;
+  readonly effects: Uint8Array;
+  /** Encoded by `KeyWrites`. */
+  readonly writes: Uint8Array | null;
+}
+
+/**
+ * An outcome is what a command did: a record with its reply, and then its effects. If it wrote keys,
+ * `HAS_WRITES` and a record with those writes come first.
+ */
+export function encodeOutcome(
+  reply: Uint8Array,
+  effects: Uint8Array,
+  writes: Uint8Array | null = null,
+): Uint8Array {
+  const replyAt = writes === null ? 0 : 1 + RECORD_HEADER_BYTES + writes.length;
+  const outcome = Buffer.allocUnsafe(replyAt + RECORD_HEADER_BYTES + reply.length + effects.length);
+  if (writes !== null) writeRecord(outcome, outcome.writeUInt8(HAS_WRITES), writes);
+  outcome.set(effects, writeRecord(outcome, replyAt, reply));
+  return outcome;
+}
+
+export function writesKeys(outcome: Uint8Array): boolean {
+  return outcome[0] === HAS_WRITES;
+}
+
+export function countKeyWrites(outcome: Uint8Array): number {
+  if (!writesKeys(outcome)) return 0;
+  let count = 0;
+  for (let at = 1 + RECORD_HEADER_BYTES, end = endOfRecord(outcome, 1); at < end; count++) {
+    // Each write has two records.
+    at = endOfRecord(outcome, endOfRecord(outcome, at));
+  }
+  return count;
+}
+
+export function decodeOutcome(outcome: Uint8Array): Outcome {
+  const replyAt = writesKeys(outcome) ? endOfRecord(outcome, 1) : 0;
+  const effectsAt = endOfRecord(outcome, replyAt);
+  return {
+    reply: outcome.subarray(replyAt + RECORD_HEADER_BYTES, effectsAt),
+    effects: effectsAt < outcome.length ? outcome.subarray(effectsAt) : NO_EFFECTS,
+    writes: replyAt === 0 ? null : outcome.subarray(1 + RECORD_HEADER_BYTES, replyAt),
+  };
+}
+
+/** The reply to a call that ended its process. */
+export function interruptedReply(kind: CallKind, call: Uint8Array, reason: string): Uint8Array {
+  const message = `the ${kind} ${readCallName(call)} failed, and changed nothing: ${reason}`;
+  return encodeTypedReply("failed", message);
+}
