@@ -100,7 +100,7 @@ export async function proveShape(
   await client.put("k", "v", { timeoutMs: 60_000 });
   await checkMembers();
   for (const { id, output } of daemons) {
-    assert.doesNotMatch(output, /cannot be compacted|could not be loaded/u, id);
+    assert.doesNotMatch(output, /cannot be merged|could not be loaded/u, id);
   }
   const percent = Math.round((100 * Number(stateMachineBytes)) / Number(stateMachineMaxBytes));
   report(

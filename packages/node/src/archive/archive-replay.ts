@@ -7,7 +7,7 @@ import type {
   BackupHeader,
 } from "@quorate/wire/backup";
 import { BackupError } from "@quorate/wire/backup";
-import { compactState } from "../handlers/object-state/effects.ts";
+import { mergeState } from "../handlers/object-state/effects.ts";
 import { ApplicationError } from "../kv/application/application-error.ts";
 import { upgradeLevelOf } from "../kv/commands/command-codec.ts";
 import { hasApplicationAnswer, type KvResult } from "../kv/commands/kv-result.ts";
@@ -204,7 +204,7 @@ export class ArchiveReplay {
   #compactEffectsAbove(sizeBytes: number): void {
     const journal = this.store.machine?.journal ?? null;
     if (journal === null || journal.effectsBytes <= sizeBytes) return;
-    journal.replaceImage(compactState(journal.state), journal.end);
+    journal.replaceImage(mergeState(journal.state), journal.end);
   }
 
   /**

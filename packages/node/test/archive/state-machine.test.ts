@@ -10,7 +10,7 @@ import { ArchiveReplay } from "../../src/archive/archive-replay.ts";
 import { restoreArchive } from "../../src/archive/restore-archive.ts";
 import type { Root } from "../../src/handlers/object-state/effects.ts";
 import { NO_EFFECTS } from "../../src/kv/machine/encoded-state.ts";
-import { HandlerHost } from "../../src/handlers/calls/handler-host.ts";
+import { BatchRunner } from "../../src/handlers/calls/batch-runner.ts";
 import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
@@ -38,7 +38,7 @@ async function record(
   options: WriteOptions = {},
 ): Promise<MemoryArchive> {
   const code = stateMachineCodeOf(DEFINITION()) ?? assert.fail();
-  const [host, machine] = [new HandlerHost(code), new LoggedMachine()];
+  const [host, machine] = [new BatchRunner(code), new LoggedMachine()];
   const [store, recording] = [new KvStateMachine(machine), new Recording(() => false)];
   const image = DEFINITION().save();
   const commandAt = (index: number): KvCommand => {

@@ -4,15 +4,15 @@ import { defineStateMachine } from "@quorate/client/lib";
 import { readReplyValue, stateMachineCodeOf } from "@quorate/wire";
 import { decodeState } from "../../src/handlers/object-state/effects.ts";
 import { NO_EFFECTS } from "../../src/kv/machine/encoded-state.ts";
-import { HandlerHost } from "../../src/handlers/calls/handler-host.ts";
-import type { Batch } from "../../src/handlers/messages/call-batch.ts";
+import { BatchRunner } from "../../src/handlers/calls/batch-runner.ts";
+import type { CallBatch } from "../../src/handlers/messages/call-batch.ts";
 import { decodeOutcome } from "../../src/kv/machine/outcome.ts";
 import { StateJournal } from "../../src/kv/machine/state-journal.ts";
 
 const createState = () => ({ list: [1, 2, 3], set: new Set([1]), map: new Map([[1, "a"]]) });
 type State = ReturnType<typeof createState>;
 
-function batchOf(image: Uint8Array, names: readonly string[]): Batch {
+function batchOf(image: Uint8Array, names: readonly string[]): CallBatch {
   const calls = names.map((name) => Buffer.from(name));
   const commands = { index: 7, timeMs: 1, outcomeMaxBytes: Infinity, isFull: false };
   return { kind: "command", image, effects: NO_EFFECTS, calls, timeoutMs: 1000, commands };
@@ -23,7 +23,7 @@ function runBatch(handler: (state: State, index: number) => unknown, count = 1) 
   const instance = defineStateMachine(createState()).command("run", (state, _, { index }) =>
     handler(state, index),
   )();
-  const host = new HandlerHost(stateMachineCodeOf(instance) ?? assert.fail());
+  const host = new BatchRunner(stateMachineCodeOf(instance) ?? assert.fail());
   const journal = new StateJournal(instance.save());
   const result = host.run(
     batchOf(

@@ -12,8 +12,8 @@ import { SeededRandom } from "@quorate/wire/random";
 import { z } from "zod";
 import { testStateMachine } from "../../src/embedding/test-state-machine.ts";
 import { NO_EFFECTS } from "../../src/kv/machine/encoded-state.ts";
-import { HandlerHost } from "../../src/handlers/calls/handler-host.ts";
-import type { Batch } from "../../src/handlers/messages/call-batch.ts";
+import { BatchRunner } from "../../src/handlers/calls/batch-runner.ts";
+import type { CallBatch } from "../../src/handlers/messages/call-batch.ts";
 import { type KeyRead, answerReads } from "../../src/kv/machine/handler-reads.ts";
 import { decodeOutcome } from "../../src/kv/machine/outcome.ts";
 import { applyCommandWrites } from "../../src/kv/machine/command-writes.ts";
@@ -132,7 +132,7 @@ test("command TTLs: a lease that is full, or is somebody else's, leads on to ano
 function runBatch(
   instance: unknown,
   calls: Uint8Array[],
-  { mayUseLeases = true, ...more }: Partial<Batch> & { mayUseLeases?: boolean } = {},
+  { mayUseLeases = true, ...more }: Partial<CallBatch> & { mayUseLeases?: boolean } = {},
 ) {
   const state = new KvState();
   for (let n = 0; n < 1000; n++) {
@@ -142,7 +142,7 @@ function runBatch(
   }
   const trips: (readonly KeyRead[])[] = [];
   const draft = { barrierIndex: 1, nextBase: 1, appliedBase: 1, mayUseLeases };
-  const result = new HandlerHost(stateMachineCodeOf(instance) ?? assert.fail()).run({
+  const result = new BatchRunner(stateMachineCodeOf(instance) ?? assert.fail()).run({
     kind: "command",
     image: packData([[], {}]),
     effects: NO_EFFECTS,

@@ -10,9 +10,9 @@ import {
   stateMachineCodeOf,
   unpackData,
 } from "@quorate/wire";
-import { compactState } from "../../src/handlers/object-state/effects.ts";
+import { mergeState } from "../../src/handlers/object-state/effects.ts";
 import { NO_EFFECTS } from "../../src/kv/machine/encoded-state.ts";
-import { HandlerHost } from "../../src/handlers/calls/handler-host.ts";
+import { BatchRunner } from "../../src/handlers/calls/batch-runner.ts";
 import { decodeOutcome } from "../../src/kv/machine/outcome.ts";
 import { StateJournal } from "../../src/kv/machine/state-journal.ts";
 import { countValues, defineShapes, type Shape } from "./shapes-machine.ts";
@@ -53,7 +53,7 @@ function usedBytes(): number {
 }
 
 /** Returns the encoded size. */
-function fill(host: HandlerHost, empty: Uint8Array, shape: Shape): number {
+function fill(host: BatchRunner, empty: Uint8Array, shape: Shape): number {
   const journal = new StateJournal(empty);
   const input = { shape, count: Math.max(30, Math.ceil(VALUES / countValues(shape, true))) };
   const calls = ["add", "finish"].map((name) => encodeTypedCall(name, input));
@@ -64,12 +64,12 @@ function fill(host: HandlerHost, empty: Uint8Array, shape: Shape): number {
     assert.equal(readReplyStatus(reply), "ok", String(readReplyValue(reply)));
     journal.append(effects);
   }
-  return compactState(journal.state).length;
+  return mergeState(journal.state).length;
 }
 
 if (import.meta.main) {
   const instance = defineShapes(defineStateMachine)();
-  const host = new HandlerHost(stateMachineCodeOf(instance) ?? assert.fail());
+  const host = new BatchRunner(stateMachineCodeOf(instance) ?? assert.fail());
   const clear = (): unknown => host.run({ ...BATCH, image: instance.save() });
   const shapes = JSON.parse(Buffer.concat(await process.stdin.toArray()).toString()) as Shape[];
   clear();

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defineStateMachine } from "@quorate/client/lib";
-import { ProcessRunner } from "../../src/handlers/parent/process-runner.ts";
+import { ChildProcesses } from "../../src/handlers/parent/child-processes.ts";
 import { ApplicationCost } from "../../src/kv/application/application-cost.ts";
 import { HostedApplication } from "../../src/kv/application/hosted-application.ts";
 import { LoggedMachine } from "../../src/kv/machine/logged-machine.ts";
@@ -9,7 +9,7 @@ import { SimClock } from "../server/sim-clock.ts";
 
 test("move to effects: a slow hash is computed at a barrier, and only there, although its budget is spent", () => {
   const replayer = defineStateMachine({ n: 0 }).command("next", (state) => ++state.n)();
-  const runner = new ProcessRunner("never started", new SimClock(), {
+  const runner = new ChildProcesses("never started", new SimClock(), {
     heapMaxBytes: null,
     growthMaxBytes: 0,
     cgroups: [],

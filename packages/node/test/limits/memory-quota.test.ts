@@ -12,7 +12,7 @@ import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { memoryNotice, defaultQuotaFor } from "../../src/config/memory-quota.ts";
 import { parseNodeConfig } from "../../src/config/node-config.ts";
 import type { NodeConfig } from "../../src/config/node-config.ts";
-import { runnerOptions } from "../../src/embedding/application-module.ts";
+import { processOptions } from "../../src/embedding/application-module.ts";
 import { startNode } from "../../src/embedding/start-node.ts";
 import { DEFAULT_STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
 import { silentLogger } from "../../src/reports/log.ts";
@@ -124,11 +124,11 @@ test("a reservation, by which Node.js sizes its heaps, lets neither the state no
   t.mock.method(process, "constrainedMemory", () => reservedBytes);
   const budgetBytes = (): number =>
     createMemoryBudget({} as NodeConfig, { clock: systemClock, log: silentLogger() }).totalBytes;
-  assert.deepEqual([runnerOptions().heapMaxBytes, budgetBytes()], [null, 544 * MIB]);
+  assert.deepEqual([processOptions().heapMaxBytes, budgetBytes()], [null, 544 * MIB]);
 
   [reservedBytes, heapBytes] = [256 * MIB, 280 * MIB];
   assert.equal(budgetBytes(), 140 * MIB);
-  assert.equal(Math.round(3 * (runnerOptions().heapMaxBytes ?? 0)), totalmem());
+  assert.equal(Math.round(3 * (processOptions().heapMaxBytes ?? 0)), totalmem());
 });
 
 test("a node that starts over its store quota still serves reads and deletes", async (t) => {

@@ -18,7 +18,7 @@ function exits(others: Record<string, State>, isVoter = true): boolean {
   const node = testNode({ clock, view: () => view });
   const own = node.status();
   const activity = new MachineActivity();
-  activity.noteThread("merge", "gone");
+  activity.noteAttempt("merge", "gone");
   node.forwarder.forward = (nodeId, _request, _context, done) => {
     const state = others[nodeId];
     if (state === "down") return;

@@ -143,8 +143,8 @@ test("a merge that has failed is repeated soon, however small its effects", asyn
   await scene.runFor(70_000);
   const runner = cluster.leader?.servingNode?.assembly.store.machine?.runner ?? assert.fail();
   let hasFailed = false;
-  runner.compact = (_state, done) => {
-    hasFailed = Reflect.deleteProperty(runner, "compact");
+  runner.merge = (_state, done) => {
+    hasFailed = Reflect.deleteProperty(runner, "merge");
     done(new Error("EMFILE"));
   };
   await cluster.apply("add", "a");

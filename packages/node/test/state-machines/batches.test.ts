@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { defineStateMachine } from "@quorate/client/lib";
 import { type ClientReply, encodeTypedCall } from "@quorate/wire";
 import { Deployment } from "../../../sim/src/applications/deployment.ts";
-import { loadSimMachine } from "../../../sim/src/state-machines/sim-handler-runner.ts";
+import { loadSimMachine } from "../../../sim/src/state-machines/sim-handler-processes.ts";
 import { decodeCommand } from "../../src/kv/commands/command-codec.ts";
 import { script } from "../server/test-node.ts";
 import { contextOf } from "../service/context-of.ts";

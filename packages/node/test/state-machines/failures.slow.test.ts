@@ -15,10 +15,10 @@ async function start(scene: Scene) {
 }
 
 /** Makes one kind of work fail, until the returned function is called. */
-function breakRunner(scene: Scene, node: SimNode, what: "compact" | "run"): () => void {
+function breakRunner(scene: Scene, node: SimNode, what: "merge" | "run"): () => void {
   const runner = node.servingNode?.assembly.store.machine?.runner ?? assert.fail();
-  if (what === "compact") {
-    runner.compact = (_, done) => scene.after(10, () => done(new Error("gone")));
+  if (what === "merge") {
+    runner.merge = (_, done) => scene.after(10, () => done(new Error("gone")));
   } else {
     runner.run = (_, done) => scene.after(10, () => done({ kind: "notLoaded", reason: "gone" }));
   }
@@ -27,7 +27,7 @@ function breakRunner(scene: Scene, node: SimNode, what: "compact" | "run"): () =
 
 const failureOf = (node: SimNode): unknown => node.status()?.stateMachineActivity?.failure;
 
-for (const what of ["compact", "run"] as const) {
+for (const what of ["merge", "run"] as const) {
   test(`a leader that cannot ${what} hands over to the one member that can, and no command fails`, async (scene) => {
     const { cluster, leader } = await start(scene);
     const [other, fit] = cluster.servers.filter((node) => node !== leader);
@@ -82,7 +82,7 @@ test("a handler that ends its thread causes no election", async (scene) => {
 test("a follower that cannot merge exits once it holds far too many changes, and can be spared", async (scene) => {
   const { cluster, leader } = await start(scene);
   const [follower, other] = cluster.servers.filter((node) => node !== leader);
-  breakRunner(scene, follower ?? assert.fail(), "compact");
+  breakRunner(scene, follower ?? assert.fail(), "merge");
   const rewrite = async (count: number): Promise<void> => {
     for (let n = 0; n < count; n++) await cluster.apply("rewrite", 100_000);
     await scene.runFor(10_000);

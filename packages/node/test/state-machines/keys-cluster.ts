@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { defineStateMachine } from "@quorate/client/lib";
 import type { SeededRandom } from "@quorate/wire/random";
 import type { DeploymentOptions } from "../../../sim/src/applications/deployment.ts";
-import { loadSimMachine } from "../../../sim/src/state-machines/sim-handler-runner.ts";
+import { loadSimMachine } from "../../../sim/src/state-machines/sim-handler-processes.ts";
 import type { Scene } from "../applications/scene.ts";
 
 /** One call of a context's function: its name, and its arguments. */

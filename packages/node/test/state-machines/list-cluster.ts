@@ -8,7 +8,7 @@ import {
 import { Deployment, type DeploymentOptions } from "../../../sim/src/applications/deployment.ts";
 import { NODE_DEFAULTS } from "../../../sim/src/machine/node-settings.ts";
 import type { SimNode } from "../../../sim/src/machine/sim-node.ts";
-import { LOAD, loadSimMachine } from "../../../sim/src/state-machines/sim-handler-runner.ts";
+import { LOAD, loadSimMachine } from "../../../sim/src/state-machines/sim-handler-processes.ts";
 import type { Scene } from "../applications/scene.ts";
 
 /** What a member's module says when the member starts. */

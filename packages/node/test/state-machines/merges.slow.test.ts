@@ -16,12 +16,12 @@ async function start(scene: Scene, sizeBytes: number) {
   await cluster.apply("fill", 300_000);
   await scene.runFor(60_000);
   const runner = cluster.leader?.servingNode?.assembly.store.machine?.runner ?? assert.fail();
-  const compact = runner.compact.bind(runner);
+  const merge = runner.merge.bind(runner);
   const merges = { count: 0, durationMs: MERGE_MS, fails: false };
-  runner.compact = (state, done) => {
+  runner.merge = (state, done) => {
     merges.count += 1;
     scene.after(merges.durationMs, () =>
-      merges.fails ? done(new Error("EMFILE")) : compact(state, done),
+      merges.fails ? done(new Error("EMFILE")) : merge(state, done),
     );
   };
   /** Whether the command ends in much less time than a merge takes. */

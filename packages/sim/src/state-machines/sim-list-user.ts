@@ -5,7 +5,7 @@ import type { KeyChecker } from "./key-checker.ts";
 import { drawRead, drawSteps, type KeyReport, READ_ALL } from "./key-steps.ts";
 import type { ListChecker } from "./list-checker.ts";
 import { type Append, FATAL, HASTY, HASTY_MS, type ListEnd } from "./list-module.ts";
-import { KILLED_REASON } from "./sim-handler-runner.ts";
+import { KILLED_REASON } from "./sim-handler-processes.ts";
 
 const PAUSE_MEAN_MS = 80;
 const FATAL_PAUSE_MEAN_MS = 1000;

@@ -7,7 +7,7 @@ import type { StateUpdate } from "../../kv/machine/state-journal.ts";
  * Calls to run in order. Commands and queries each have their own copy of the state. That of the
  * commands, the draft, is ahead by the commands that are not committed yet.
  */
-export interface Batch extends StateUpdate {
+export interface CallBatch extends StateUpdate {
   readonly kind: CallKind;
   readonly calls: readonly Uint8Array[];
   /** How long each call may take. */

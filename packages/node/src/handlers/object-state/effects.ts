@@ -114,7 +114,7 @@ function applyCommand(
 }
 
 /** Returns an image that includes the effects. */
-export function compactState({ image, effects }: EncodedState): Uint8Array {
+export function mergeState({ image, effects }: EncodedState): Uint8Array {
   // A Map of all objects could take more memory than they do. An object can be in two places only
   // if a cell has referred to it, so just those get a number, as a property.
   const options = {
@@ -131,5 +131,5 @@ export function compactState({ image, effects }: EncodedState): Uint8Array {
 }
 
 export function decodeState(state: EncodedState): Root {
-  return unpackData(compactState(state)) as Root;
+  return unpackData(mergeState(state)) as Root;
 }

@@ -9,7 +9,7 @@ const WITHOUT_VALUE =
   /^--(?:preserve-symlinks|enable-source-maps|no-warnings|no-deprecation|experimental-(?:addon-modules|import-meta-resolve|import-text|stream-iter|vm-modules))$/u;
 
 /** What the handlers' thread needs to load the module as this process does. */
-export function hostSettings(): Omit<ProcessSettings, "path" | keyof MemoryLimits> {
+export function loaderSettings(): Omit<ProcessSettings, "path" | keyof MemoryLimits> {
   const execArgv = process.execArgv.flatMap((option, at, all) => {
     if (!WITH_VALUE.test(option)) return WITHOUT_VALUE.test(option) ? option : [];
     return option.includes("=") ? option : all.slice(at, at + 2);

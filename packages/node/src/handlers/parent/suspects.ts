@@ -1,4 +1,4 @@
-import type { Batch, BatchResult } from "../messages/call-batch.ts";
+import type { CallBatch, BatchResult } from "../messages/call-batch.ts";
 
 /**
  * Finds the call that has killed a handlers' process. A death that nothing explains blames nobody,
@@ -10,7 +10,7 @@ export class Suspects {
   #hasDiedSinceLastRun = false;
 
   /** Whether the process must announce this batch's calls. */
-  areIn({ calls }: Batch): boolean {
+  areIn({ calls }: CallBatch): boolean {
     if (calls.length === 0) return this.#hasDiedSinceLastRun;
     return calls.some((call) => this.#calls.has(call));
   }
@@ -20,7 +20,7 @@ export class Suspects {
   }
 
   /** @param position Of the last call that the process has announced. */
-  blame(batch: Batch, position: number | null, reason: string): BatchResult {
+  blame(batch: CallBatch, position: number | null, reason: string): BatchResult {
     if (position !== null) return { kind: "interrupted", position, reason };
     if (this.areIn(batch)) return { kind: "notLoaded", reason };
     for (const call of batch.calls) this.#calls.add(call);

@@ -1,6 +1,6 @@
 import { crc32 } from "node:zlib";
 import { packData, stateMachineCodeOf, unpackData } from "@quorate/wire";
-import type { HandlerRunner } from "../../handlers/parent/handler-processes.ts";
+import type { HandlerProcesses } from "../../handlers/parent/handler-processes.ts";
 import { MachineActivity } from "../../handlers/parent/machine-activity.ts";
 import { decodeOutcome, type Outcome } from "./outcome.ts";
 import { StateJournal } from "./state-journal.ts";
@@ -37,7 +37,7 @@ export class LoggedMachine implements StreamingApplication, QueryHandler {
   /** Set when a logged state replaces one from calls. The next snapshot makes those calls obsolete. */
   hasObsoleteCalls = false;
   readonly activity: MachineActivity = new MachineActivity();
-  readonly runner: HandlerRunner | null;
+  readonly runner: HandlerProcesses | null;
   readonly #replayer: CallReplayer | null;
   readonly #initial: StateJournal | null;
   #journal: StateJournal | null = null;
@@ -49,7 +49,7 @@ export class LoggedMachine implements StreamingApplication, QueryHandler {
   #replayedImage: Uint8Array | null = null;
 
   /** Offline tools pass no module. They can then apply everything but calls. */
-  constructor(module?: { readonly replayer: CallReplayer; readonly runner: HandlerRunner }) {
+  constructor(module?: { readonly replayer: CallReplayer; readonly runner: HandlerProcesses }) {
     this.#replayer = module?.replayer ?? null;
     this.runner = module?.runner ?? null;
     this.#initial = module === undefined ? null : new StateJournal(module.replayer.save());

@@ -26,7 +26,7 @@ import {
 } from "../object-state/effects.ts";
 import { NO_EFFECTS, type CallKind } from "../../kv/machine/encoded-state.ts";
 import type {
-  Batch,
+  CallBatch,
   BatchResult,
   CommandTerms,
   HandlerFailure,
@@ -61,7 +61,7 @@ const FULL_REMEDY =
 type MayRun = (position: number, isDry: boolean) => boolean;
 
 /** Runs a module's handlers on decoded copies of the state. */
-export class HandlerHost {
+export class BatchRunner {
   readonly #code: StateMachineCode;
   readonly #fieldNames: readonly string[];
   /** Decoded only if the state lacks a field, because it may be as large as the state. */
@@ -94,7 +94,7 @@ export class HandlerHost {
     return this.#copies.command;
   }
 
-  run(batch: Batch, mayRun: MayRun = () => true): BatchResult {
+  run(batch: CallBatch, mayRun: MayRun = () => true): BatchResult {
     const { kind, image, commands, timersAtMs } = batch;
     if (image !== null) {
       // Let the old copy be collected while the new one is built.
@@ -123,7 +123,7 @@ export class HandlerHost {
     return { kind: "ran", results, failures, missingCommands, refusals, timers };
   }
 
-  #beginReading({ commands, readKeys = () => null, keyPrefixes, timeMs = 0 }: Batch): void {
+  #beginReading({ commands, readKeys = () => null, keyPrefixes, timeMs = 0 }: CallBatch): void {
     // A process that has replaced another may have loaded a module with prefixes that the node does not order.
     const prefixes = this.#code.keyPrefixes
       .filter((own) => keyPrefixes?.some((prefix) => own.startsWith(prefix)) ?? true)
@@ -133,7 +133,7 @@ export class HandlerHost {
     this.#keys.beginBatch(commands?.draft, readKeys);
   }
 
-  #runCalls(root: LeanRoot, batch: Batch, mayRun: MayRun): Uint8Array[] {
+  #runCalls(root: LeanRoot, batch: CallBatch, mayRun: MayRun): Uint8Array[] {
     const { calls, commands } = batch;
     const results: Uint8Array[] = [];
     let [sizeBytes, index, lookAheadsLeft] = [0, commands?.index ?? 0, LOOK_AHEADS_MAX];
@@ -161,7 +161,7 @@ export class HandlerHost {
    * Runs the calls from `first` on, each up to a key that it lacks, and fetches those keys in one trip.
    * Nothing that they do is kept, and no result depends on this.
    */
-  #lookAhead(root: LeanRoot, { calls, commands }: Batch, first: number, mayRun: MayRun): void {
+  #lookAhead(root: LeanRoot, { calls, commands }: CallBatch, first: number, mayRun: MayRun): void {
     if (first + 1 >= calls.length) return;
     const terms = commands ?? null;
     const wanted = new Map<string, KeyRead>();

@@ -30,7 +30,7 @@ const LASTING_FAILURES = 3;
  * effects may have used half of the room, so that warnings come before refusals, and after a
  * while, since a small effect can remove everything.
  */
-export class JournalCompactor {
+export class JournalMerger {
   readonly #node: Dependencies;
   readonly #exit: OverwhelmedFollowerExit;
   #upToDateAtMs: number;
@@ -69,7 +69,7 @@ export class JournalCompactor {
     return this.#grownBytes > FAR_OVERGROWN_MARGINS * this.#marginBytes(this.#smallestFullBytes);
   }
 
-  /** Whether commands must wait, because their effects outpace compaction, or it must first show the size. */
+  /** Whether commands must wait, because their effects outpace merging, or it must first show the size. */
   get isBehind(): boolean {
     const journal = this.#node.store.machine?.journal ?? null;
     if (this.#isSizeUnknown) return true;
@@ -96,7 +96,7 @@ export class JournalCompactor {
     if (nowMs < this.#restEndsAtMs && !isUrgent && !isOld) return;
     this.#isBusy = true;
     const [{ end }, wasFull] = [journal, this.isFull];
-    store.machine?.runner?.compact(journal.state, (image) => {
+    store.machine?.runner?.merge(journal.state, (image) => {
       if (this.#isStopped) return;
       const restMs = Math.max(REST_MIN_MS, REST_FACTOR * (clock.nowMs() - nowMs));
       this.#restEndsAtMs = clock.nowMs() + restMs;
@@ -155,9 +155,9 @@ export class JournalCompactor {
     this.#failuresInARow = error === null ? 0 : this.#failuresInARow + 1;
     if (error !== null) this.#exit.check();
     const failure = error === null ? null : `it cannot merge changes: ${error.message}`;
-    if (store.machine?.activity.noteThread("merge", failure) !== true) return;
+    if (store.machine?.activity.noteAttempt("merge", failure) !== true) return;
     const text =
-      "the state machine's state cannot be compacted, and must not grow until a retry succeeds: if memory is short, raise the node's memory limit";
+      "the state machine's state cannot be merged, and must not grow until a retry succeeds: if memory is short, raise the node's memory limit";
     log.warn({ err: error, code: "application" }, text);
   }
 

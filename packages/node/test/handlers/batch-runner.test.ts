@@ -4,9 +4,9 @@ import { inspect, isDeepStrictEqual } from "node:util";
 import { defineStateMachine, RefusalError } from "@quorate/client/lib";
 import { packData, readReplyStatus, readReplyValue, stateMachineCodeOf } from "@quorate/wire";
 import * as fc from "fast-check";
-import { compactState, decodeState } from "../../src/handlers/object-state/effects.ts";
+import { mergeState, decodeState } from "../../src/handlers/object-state/effects.ts";
 import { NO_EFFECTS } from "../../src/kv/machine/encoded-state.ts";
-import { HandlerHost } from "../../src/handlers/calls/handler-host.ts";
+import { BatchRunner } from "../../src/handlers/calls/batch-runner.ts";
 import type { CommandTerms } from "../../src/handlers/messages/call-batch.ts";
 import { decodeOutcome } from "../../src/kv/machine/outcome.ts";
 import { StateJournal } from "../../src/kv/machine/state-journal.ts";
@@ -31,7 +31,7 @@ function createLeader<State extends object>(
   const instance = defineStateMachine(initial)
     .command("run", (state) => handler(state), { allowWhenFull })
     .query("run", (state) => handler(state))();
-  const host = new HandlerHost(stateMachineCodeOf(instance) ?? assert.fail());
+  const host = new BatchRunner(stateMachineCodeOf(instance) ?? assert.fail());
   const journal = earlier ?? new StateJournal(instance.save());
   host.run({ ...BATCH, kind: "command", ...journal.state, calls: [] });
   return {
@@ -92,7 +92,7 @@ test("effects: generated handlers give the same replies and state as on plain da
         return results;
       };
       if (event === 1) leader = createLeader(createState(), journal);
-      if (event === 2) journal.replaceImage(compactState(journal.state), journal.end);
+      if (event === 2) journal.replaceImage(mergeState(journal.state), journal.end);
       const [expected, { value }] = [
         event === 0 ? ["no", "no"] : handler(model),
         leader.apply(handler),
@@ -175,7 +175,7 @@ test("handlers: an exception is reported with its file and line, and a refusal i
   const { failures } = leader.apply(
     (state) => (state.item = { ...kept, a: String(kept as unknown) }),
   );
-  assert.match(failures[0]?.stack ?? "", /had returned.*handler-host\.test\.ts:\d+/su);
+  assert.match(failures[0]?.stack ?? "", /had returned.*batch-runner\.test\.ts:\d+/su);
   assert.deepEqual(leader.apply(() => assert.fail(new RefusalError("no"))).failures, []);
 });
 
@@ -262,7 +262,7 @@ test("allowWhenFull: in an overgrown state, a removed object refills the reserve
     .command("take", ({ notes }) => notes.push("x".repeat(80)), { allowWhenFull: true })
     .command("swap", ({ jobs, notes }) => notes.push(jobs.pop()?.text.slice(50) ?? ""))
     .command("finish", ({ jobs }) => void jobs.pop())();
-  const host = new HandlerHost(stateMachineCodeOf(instance) ?? assert.fail());
+  const host = new BatchRunner(stateMachineCodeOf(instance) ?? assert.fail());
   const result = host.run({
     ...BATCH,
     ...new StateJournal(instance.save()).state,
