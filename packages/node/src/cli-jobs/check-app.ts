@@ -23,7 +23,7 @@ export async function checkApp(path: string, mode: string): Promise<never> {
   let command: string | undefined;
   try {
     const loaded = await (mode === "link" ? checkApplicationModule(path) : loadApplication(path));
-    if (loaded instanceof LoggedMachine) command = loaded.firstCommand;
+    if (loaded?.application instanceof LoggedMachine) command = loaded.application.firstCommand;
     await delay(SETTLE_MS);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;

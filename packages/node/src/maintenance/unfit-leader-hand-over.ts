@@ -59,9 +59,9 @@ export class UnfitLeaderHandOver {
   }
 
   #shouldHandOver(): boolean {
-    const { driver, store } = this.#node;
+    const { driver, stateMachine } = this.#node;
     if (this.#isStopped || driver.live.role !== "leader") return false;
-    return !this.#servesStore() || (store.machine?.activity.failure ?? null) !== null;
+    return !this.#servesStore() || (stateMachine?.activity.failure ?? null) !== null;
   }
 
   #servesStore(): boolean {

@@ -12,6 +12,7 @@ import type { Disk } from "./disk/disk.ts";
 import type { ProgressMonitor } from "./progress-monitor.ts";
 import type { ClusterClock } from "./writes/cluster-clock.ts";
 import type { Proposer } from "./writes/proposer.ts";
+import type { StateMachineParts } from "./state-machine/state-machine-parts.ts";
 
 /** The components of a node that the service layer depends on. */
 export interface ServiceDependencies extends Replica {
@@ -30,5 +31,6 @@ export interface ServiceDependencies extends Replica {
   readonly memoryBudget: MemoryBudget;
   /** Null if fault injection is disabled. */
   readonly faults: InjectedFaults | null;
+  readonly stateMachine: StateMachineParts | null;
   status(): NodeStatus;
 }

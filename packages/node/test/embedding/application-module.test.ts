@@ -18,7 +18,11 @@ test("app: a module may export an application or a factory function, as ESM or C
     "compiled.cjs": `exports.default = ${ECHO};`,
   })) {
     writeFileSync(join(folder, name), source);
-    assert.deepEqual((await loadApplication(join(folder, name))).save(), new Uint8Array(), name);
+    assert.deepEqual(
+      (await loadApplication(join(folder, name))).application.save(),
+      new Uint8Array(),
+      name,
+    );
   }
   const settings = { app: join(folder, "async.mjs") };
   await using node = await startNode({

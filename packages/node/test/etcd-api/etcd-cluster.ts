@@ -98,7 +98,7 @@ async function configsIn(folder: string, options: EtcdClusterOptions): Promise<N
 
 async function start(config: NodeConfig): Promise<QuorateServer> {
   return await startServer(config, {
-    ...(config.app === undefined ? {} : { application: await loadApplication(config.app) }),
+    ...(config.app === undefined ? {} : await loadApplication(config.app)),
     onFailure: (error) => {
       throw error;
     },

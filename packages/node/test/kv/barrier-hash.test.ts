@@ -1,23 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defineStateMachine } from "@quorate/client/lib";
-import { ChildProcesses } from "../../src/handlers/parent/child-processes.ts";
 import { ApplicationCost } from "../../src/kv/application/application-cost.ts";
 import { HostedApplication } from "../../src/kv/application/hosted-application.ts";
 import { LoggedMachine } from "../../src/kv/machine/logged-machine.ts";
-import { SimClock } from "../server/sim-clock.ts";
 
 test("move to effects: a slow hash is computed at a barrier, and only there, although its budget is spent", () => {
   const replayer = defineStateMachine({ n: 0 }).command("next", (state) => ++state.n)();
-  const runner = new ChildProcesses("never started", new SimClock(), {
-    heapMaxBytes: null,
-    growthMaxBytes: 0,
-    cgroups: [],
-    v8Flags: [],
-  });
   let nowMs = 0;
   const cost = new ApplicationCost({ nowMs: () => (nowMs += 1000) });
-  const hosted = new HostedApplication(new LoggedMachine({ replayer, runner }), cost);
+  const hosted = new HostedApplication(new LoggedMachine(replayer), cost);
   const hashAfterCall = () => {
     hosted.apply(Buffer.from("next"), { index: 1, timeMs: 1 });
     return hosted.hash();

@@ -28,11 +28,11 @@ function exits(others: Record<string, State>, isVoter = true): boolean {
       role: nodeId === "lead" ? "leader" : "follower",
       leaderId: state === "cutOff" ? null : "lead",
       storageState: state === "full" ? "full" : "ok",
-      ...(state === "failing" ? { stateMachineActivity: activity.report(0, null) } : {}),
+      ...(state === "failing" ? { stateMachineActivity: activity.report(0, {}) } : {}),
     };
     done({ type: "StatusReply", requestId: 0, status });
   };
-  new OverwhelmedFollowerExit(node, () => true).check();
+  new OverwhelmedFollowerExit(node, activity, () => true).check();
   try {
     clock.pass(5000);
     return false;

@@ -16,7 +16,7 @@ async function start(scene: Scene) {
 
 /** Makes one kind of work fail, until the returned function is called. */
 function breakRunner(scene: Scene, node: SimNode, what: "merge" | "run"): () => void {
-  const runner = node.servingNode?.assembly.store.machine?.runner ?? assert.fail();
+  const runner = node.servingNode?.assembly.stateMachine?.processes ?? assert.fail();
   if (what === "merge") {
     runner.merge = (_, done) => scene.after(10, () => done(new Error("gone")));
   } else {

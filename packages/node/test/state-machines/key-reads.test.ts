@@ -216,7 +216,7 @@ for (const isOutrun of [false, true]) {
     const storeLimits = { ...DEFAULT_STORE_LIMITS, maxBytes: 8 * 2 ** 20 };
     const { app, client, leader } = await startKeysCluster(scene, { ...ONE, storeLimits });
     await scene.until(client.put("k/a", "old"));
-    const runner = leader().store.machine?.runner ?? assert.fail();
+    const runner = leader().stateMachine?.processes ?? assert.fail();
     const run = runner.run.bind(runner);
     let begin: (() => void) | undefined;
     runner.run = (batch, done) => {

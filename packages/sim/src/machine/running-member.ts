@@ -52,10 +52,12 @@ export class RunningMember {
     data.snapshots.keepOnly(lastIncludedIndex, lastIncludedTerm);
     this.storage = this.#createStorage(random.fork("disk"));
     data.identity.recordBoot(this.storage.bootNumber);
+    const created = settings.createApplication?.(boot);
+    const loaded =
+      created === undefined || "application" in created ? created : { application: created };
     this.stateMachine =
-      world.componentOverrides.createStateMachine?.() ??
-      new KvStateMachine(settings.createApplication?.(boot));
-    const components = this.#createComponents();
+      world.componentOverrides.createStateMachine?.() ?? new KvStateMachine(loaded?.application);
+    const components = { ...this.#createComponents(), handlerProcesses: loaded?.handlerProcesses };
     this.networkedNode =
       world.streams === null ? messageFabric(components) : streamFabric(components, autoJoinHooks);
     this.driver = this.networkedNode.driver;

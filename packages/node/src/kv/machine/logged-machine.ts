@@ -1,7 +1,5 @@
 import { crc32 } from "node:zlib";
 import { packData, stateMachineCodeOf, unpackData } from "@quorate/wire";
-import type { HandlerProcesses } from "../../handlers/parent/handler-processes.ts";
-import { MachineActivity } from "../../handlers/parent/machine-activity.ts";
 import { decodeOutcome, type Outcome } from "./outcome.ts";
 import { StateJournal } from "./state-journal.ts";
 import type {
@@ -36,8 +34,6 @@ export class LoggedMachine implements StreamingApplication, QueryHandler {
   readonly answersQueries = true;
   /** Set when a logged state replaces one from calls. The next snapshot makes those calls obsolete. */
   hasObsoleteCalls = false;
-  readonly activity: MachineActivity = new MachineActivity();
-  readonly runner: HandlerProcesses | null;
   readonly #replayer: CallReplayer | null;
   readonly #initial: StateJournal | null;
   #journal: StateJournal | null = null;
@@ -49,10 +45,9 @@ export class LoggedMachine implements StreamingApplication, QueryHandler {
   #replayedImage: Uint8Array | null = null;
 
   /** Offline tools pass no module. They can then apply everything but calls. */
-  constructor(module?: { readonly replayer: CallReplayer; readonly runner: HandlerProcesses }) {
-    this.#replayer = module?.replayer ?? null;
-    this.runner = module?.runner ?? null;
-    this.#initial = module === undefined ? null : new StateJournal(module.replayer.save());
+  constructor(replayer: CallReplayer | null = null) {
+    this.#replayer = replayer;
+    this.#initial = replayer === null ? null : new StateJournal(replayer.save());
   }
 
   /** How many states and outcomes have taken effect. */

@@ -54,7 +54,8 @@ export class QueryRequests {
    * `ReadPacer`, so that they do not wait behind slow queries.
    */
   readonly #pacer: ReadPacer;
-  readonly #threadQueries: QueryEvaluator;
+  /** Null unless the application comes from `defineStateMachine`. */
+  readonly #evaluator: QueryEvaluator | null;
   readonly #moduleKeys: ModuleKeys;
   #lastSeenChangeCount = 0;
   #lastSeenRevision = 0;
@@ -65,7 +66,8 @@ export class QueryRequests {
     this.#appliedIndexWaits = new RevisionWaits(node.clock);
     this.#answerWaiters = new QueryWaiters(node);
     this.#moduleKeys = new ModuleKeys(node.store.machine?.keyPrefixes ?? []);
-    this.#threadQueries = new QueryEvaluator(node);
+    this.#evaluator =
+      node.stateMachine === null ? null : new QueryEvaluator(node, node.stateMachine);
     this.#pacer = new ReadPacer(this.#workCounter, node.clock);
   }
 
@@ -100,12 +102,12 @@ export class QueryRequests {
       return;
     }
     this.#lastSeenChangeCount = application.changeCount;
-    this.#threadQueries.onStateChanged();
+    this.#evaluator?.onStateChanged();
     this.#answerWaiters.recheck();
   }
 
   stop(): void {
-    this.#threadQueries.stop();
+    this.#evaluator?.stop();
   }
 
   #haveKeysChanged(afterRevision: number): boolean {
@@ -129,7 +131,7 @@ export class QueryRequests {
     const { clock, telemetry } = this.#node;
     const { request, context, deadlineMs, done } = query;
     this.#pacer.scheduleRead(request, context, () => {
-      if (this.#runsInThread) return this.#serveInThread(query);
+      if (this.#runsInChild) return this.#serveInChild(query);
       const beganMs = clock.nowMs();
       const result = this.#evaluate(query);
       const nowMs = clock.nowMs();
@@ -142,24 +144,24 @@ export class QueryRequests {
     });
   }
 
-  get #runsInThread(): boolean {
+  get #runsInChild(): boolean {
     const { machine, isLoading } = this.#node.store;
     return machine?.dependsOnCalls === false && !isLoading;
   }
 
-  #serveInThread(query: PendingQuery): void {
+  #serveInChild(query: PendingQuery): void {
     const { access, clock, store, telemetry } = this.#node;
     const { request, context, caller, deadlineMs, done } = query;
     const refusal = access.policy.authorize(request, caller) ?? this.#checkStaleness(query);
     if (refusal !== null) return done(refusal);
-    this.#threadQueries.add({
+    this.#evaluator?.add({
       owner: context,
       connection: context,
       call: request.query,
       retry: () => this.#serve(query),
       refuse: done,
       done: (answer, { revision, appliedIndex, changeCount }) => {
-        // The query may have waited for the thread, and then read a state from after a revocation.
+        // The query may have waited for the process, and then read a state from after a revocation.
         const denial = access.policy.authorize(request, caller);
         if (denial !== null) return done(denial);
         const { requestId } = request;
@@ -181,7 +183,7 @@ export class QueryRequests {
     const { request, context, done } = query;
     const cancelWait = this.#answerWaiters.add(waitMs, {
       connection: context,
-      isReady: () => this.#runsInThread || !isUnanswered(this.#evaluate(query)),
+      isReady: () => this.#runsInChild || !isUnanswered(this.#evaluate(query)),
       // `isReady` discards the answer, and `#serve` computes it again when the client can receive
       // it. Otherwise the answers of all waiting queries would be in memory at once.
       done: (isReady) => (isReady ? this.#serve(query) : done(emptyReply)),

@@ -6,6 +6,7 @@ import {
 } from "../../kv/state/store-limits.ts";
 import type { Timer } from "../../ports/clock.ts";
 import { type Dependencies, OverwhelmedFollowerExit } from "./overwhelmed-follower-exit.ts";
+import type { StateMachineParts } from "./state-machine-parts.ts";
 
 /** Fewer effects are not worth starting a thread, unless the quota is near. */
 const EFFECTS_MIN_BYTES = 4 * 1024 * 1024;
@@ -32,6 +33,7 @@ const LASTING_FAILURES = 3;
  */
 export class JournalMerger {
   readonly #node: Dependencies;
+  readonly #parts: StateMachineParts;
   readonly #exit: OverwhelmedFollowerExit;
   #upToDateAtMs: number;
   /** The current journal, and where the log ended when it was loaded. */
@@ -44,9 +46,10 @@ export class JournalMerger {
   #isStopped = false;
   #pause: Timer | null = null;
 
-  constructor(node: Dependencies) {
+  constructor(node: Dependencies, parts: StateMachineParts) {
     this.#node = node;
-    this.#exit = new OverwhelmedFollowerExit(node, () => this.#isOverwhelmed());
+    this.#parts = parts;
+    this.#exit = new OverwhelmedFollowerExit(node, parts.activity, () => this.#isOverwhelmed());
     this.#upToDateAtMs = node.clock.nowMs();
   }
 
@@ -71,15 +74,15 @@ export class JournalMerger {
 
   /** Whether commands must wait, because their effects outpace merging, or it must first show the size. */
   get isBehind(): boolean {
-    const journal = this.#node.store.machine?.journal ?? null;
+    const { journal } = this.#parts.machine;
     if (this.#isSizeUnknown) return true;
     if (journal === null || !this.#isBusy) return false;
     return journal.effectsBytes > this.#backlogMaxBytes(journal.imageBytes);
   }
 
   check(): void {
-    const { store, clock } = this.#node;
-    const journal = store.machine?.journal ?? null;
+    const { clock } = this.#node;
+    const { journal } = this.#parts.machine;
     if (journal === null || this.#isStopped) return;
     const mustMeasure = this.#mustMeasure(journal);
     this.#noteIfFull(journal.effectsBytes);
@@ -96,7 +99,7 @@ export class JournalMerger {
     if (nowMs < this.#restEndsAtMs && !isUrgent && !isOld) return;
     this.#isBusy = true;
     const [{ end }, wasFull] = [journal, this.isFull];
-    store.machine?.runner?.merge(journal.state, (image) => {
+    this.#parts.processes.merge(journal.state, (image) => {
       if (this.#isStopped) return;
       const restMs = Math.max(REST_MIN_MS, REST_FACTOR * (clock.nowMs() - nowMs));
       this.#restEndsAtMs = clock.nowMs() + restMs;
@@ -145,17 +148,17 @@ export class JournalMerger {
 
   /** Whether merges keep failing, and far more effects wait for one than a failing leader would log. */
   #isOverwhelmed(): boolean {
-    const journal = this.#node.store.machine?.journal ?? null;
+    const { journal } = this.#parts.machine;
     if (journal === null || this.#failuresInARow < LASTING_FAILURES) return false;
     return journal.effectsBytes > 2 * this.#backlogMaxBytes(journal.imageBytes);
   }
 
   #noteMerge(error: Error | null): void {
-    const { store, log } = this.#node;
+    const { log } = this.#node;
     this.#failuresInARow = error === null ? 0 : this.#failuresInARow + 1;
     if (error !== null) this.#exit.check();
     const failure = error === null ? null : `it cannot merge changes: ${error.message}`;
-    if (store.machine?.activity.noteAttempt("merge", failure) !== true) return;
+    if (!this.#parts.activity.noteAttempt("merge", failure)) return;
     const text =
       "the state machine's state cannot be merged, and must not grow until a retry succeeds: if memory is short, raise the node's memory limit";
     log.warn({ err: error, code: "application" }, text);

@@ -63,12 +63,13 @@ export class Listings {
   }
 
   #build(key: string, { subject, selector }: ReadListingRequest): Refusal | null {
-    const { machine } = this.#node.store;
-    if (machine === null || machine.journal === null) return NO_MACHINE;
+    const { stateMachine } = this.#node;
+    const journal = stateMachine?.machine.journal ?? null;
+    if (stateMachine === null || journal === null) return NO_MACHINE;
     if (this.#isBuilding) return null;
     this.#isBuilding = true;
-    const { lastErrors } = machine.activity;
-    machine.runner?.list({ ...machine.journal.state, subject, selector, lastErrors }, (listing) => {
+    const { lastErrors } = stateMachine.activity;
+    stateMachine.processes.list({ ...journal.state, subject, selector, lastErrors }, (listing) => {
       this.#isBuilding = false;
       if (!this.#isStopped) this.#keep(key, listing);
     });

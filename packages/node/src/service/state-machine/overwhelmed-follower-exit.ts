@@ -6,6 +6,7 @@ import { hasQuorum } from "../../raft/index.ts";
 import type { Forwarder } from "../forwarding/forwarder.ts";
 import type { ServiceDependencies } from "../member-parts.ts";
 import { ownRequestContext, type RequestContext } from "../request-context.ts";
+import type { MachineActivity } from "../../handlers/parent/machine-activity.ts";
 
 /** How long the other members have to answer, before they are asked again. */
 const ROUND_MS = 2000;
@@ -23,13 +24,15 @@ export interface Dependencies extends ServiceDependencies {
  */
 export class OverwhelmedFollowerExit {
   readonly #node: Dependencies;
+  readonly #activity: MachineActivity;
   readonly #isOverwhelmed: () => boolean;
   readonly #context: RequestContext;
   #round: Timer | null = null;
   #isStopped = false;
 
-  constructor(node: Dependencies, isOverwhelmed: () => boolean) {
+  constructor(node: Dependencies, activity: MachineActivity, isOverwhelmed: () => boolean) {
     this.#node = node;
+    this.#activity = activity;
     this.#isOverwhelmed = isOverwhelmed;
     this.#context = ownRequestContext(node.identity);
   }
@@ -66,7 +69,7 @@ export class OverwhelmedFollowerExit {
   }
 
   #exitIfSpare(statuses: ReadonlyMap<NodeId, NodeStatus>): void {
-    const { driver, identity, store } = this.#node;
+    const { driver, identity } = this.#node;
     const leader = [...statuses.values()].find(({ role }) => role === "leader");
     // Under a failing leader no more changes pile up.
     if (leader === undefined || isFailing(leader) || !this.#shouldExit()) return;
@@ -77,7 +80,7 @@ export class OverwhelmedFollowerExit {
     };
     if (!hasQuorum(driver.live.configuration, staysUp)) return;
     this.stop();
-    const text = `the state machine's changes would exhaust the memory (${store.machine?.activity.failure})`;
+    const text = `the state machine's changes would exhaust the memory (${this.#activity.failure})`;
     throw new ApplicationError("save", text);
   }
 }

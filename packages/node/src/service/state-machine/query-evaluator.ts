@@ -5,6 +5,7 @@ import type { Refusal } from "../refusal.ts";
 import { CallQueue } from "./call-queue.ts";
 import { FatalCalls } from "./fatal-calls.ts";
 import { StateCopy } from "./state-copy.ts";
+import type { StateMachineParts } from "./state-machine-parts.ts";
 
 /** The memory that is charged for a pending request covers an answer of this size. */
 const SMALL_ANSWER_MAX_BYTES = 2048;
@@ -38,9 +39,9 @@ export class QueryEvaluator {
   #isInUse = false;
   #isScheduled = false;
 
-  constructor(node: ServiceDependencies) {
+  constructor(node: ServiceDependencies, parts: StateMachineParts) {
     this.#node = node;
-    this.#copy = new StateCopy(node, "query", () => this.#runNextBatch());
+    this.#copy = new StateCopy(node, parts, "query", () => this.#runNextBatch());
     this.#fatalCalls = new FatalCalls(node.clock, () => this.#runNextBatch());
   }
 

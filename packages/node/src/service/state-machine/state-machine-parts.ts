@@ -1,0 +1,22 @@
+import type { HandlerProcesses } from "../../handlers/parent/handler-processes.ts";
+import { MachineActivity } from "../../handlers/parent/machine-activity.ts";
+import type { LoggedMachine } from "../../kv/machine/logged-machine.ts";
+import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
+import { assert } from "../../raft/index.ts";
+
+/** What a node has only if its module uses `defineStateMachine`. */
+export interface StateMachineParts {
+  /** The replicated state, which is also the store's `machine`. */
+  readonly machine: LoggedMachine;
+  readonly processes: HandlerProcesses;
+  readonly activity: MachineActivity;
+}
+
+export function stateMachinePartsOf(
+  { machine }: KvStateMachine,
+  processes: HandlerProcesses | undefined,
+): StateMachineParts | null {
+  if (machine === null) return null;
+  assert(processes !== undefined, "a state machine needs the processes of its handlers");
+  return { machine, processes, activity: new MachineActivity() };
+}
