@@ -128,6 +128,38 @@ test("quorate new --update: changes only the node list in quorate.json, and prin
   );
 });
 
+test("quorate new --update: keeps every comment of quorate.json with its setting", async (t) => {
+  const folder = new Folder(t);
+  await folder.write(...THREE);
+  const file = (members: string, end: string): string => `// Owned by the platform team.
+{
+  "cluster-id": "prod", // never change this
+  "initial-cluster": { // one per rack
+    // rack A
+    "n1": "10.0.0.1:7001",
+${members}
+  },
+  /* A disk of
+     its own: "ssd" } */
+  "data-dir": "/var/lib//quorate/*",
+  "cluster-key": "cluster.key",
+${end}
+}
+// The end.
+`;
+  const members = '    "n2": "10.0.0.2:7001", /* rack B */\n    "n3": "10.0.0.3:7001", // rack C';
+  const edited = file(members, '  "secure": true, // required\n  // "log-level": "debug",');
+  writeFileSync(join(folder.path, "quorate.json"), edited.replaceAll("\n", "\r\n"));
+  await folder.write("--update", "--etcd", "10.0.0.1", "n2=10.0.0.12", "10.0.0.4");
+  assert.equal(
+    folder.read("quorate.json"),
+    file(
+      '    "n2": "10.0.0.12:7001", /* rack B */\n    "n4": "10.0.0.4:7001"\n    // rack C',
+      '  "secure": true, // required\n  "etcd-listen": 2379\n  // "log-level": "debug",',
+    ),
+  );
+});
+
 test("quorate new: nodes that share a host get their own systemd units and data directories", async (t) => {
   const folder = new Folder(t);
   const { next, warnings } = await folder.write("2001:db8::1", "[2001:db8::1]:7002", "c.example");

@@ -145,6 +145,17 @@ test("a configuration may not name a member, an address or a setting twice", asy
   assert.deepEqual(target?.endpoints, ["a:1"]);
 });
 
+test("a cluster-id without a value is refused, because it would switch off the check of the cluster", async () => {
+  for (const value of ["null", '""', '" "']) {
+    const file = saved("unset.json", `{"cluster-id": ${value}, "initial-cluster": "n1=a:1"}`);
+    assert.match(await rulesOf(["--config", file]), /cluster-id has no value/u);
+    const viaVariable = await rulesOf(["--endpoints", "a:1"], { QUORATE_CONFIG: file });
+    assert.match(viaVariable, /cluster-id has no value/u);
+    const { target } = await choose(["--config", file], { QUORATED_CLUSTER_ID: "prod" });
+    assert.deepEqual(target?.endpoints, ["a:1"]);
+  }
+});
+
 test("a configuration may have comments, but no name that quorated would refuse", async () => {
   for (const name of ["cluster_id", "clustr-id", "cluster-kee", "config", "toString"]) {
     const file = saved("misspelt.json", `{"${name}": "prod", "initial-cluster": "n1=a:1"}`);

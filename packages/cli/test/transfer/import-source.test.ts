@@ -165,12 +165,56 @@ test("import: in a .env file, ${NAME} takes the value of an earlier line", async
     COPY: "\\$HOME\\n${APP_NAME}",
     DB_PASSWORD: "pa$swordLaravel",
   });
-  const others = ["${LATER}", "${HOME}", "$A", "${A:-1}", "$${A}", '"\\${A}"', "$(date)", "`date`"];
+  const others = ["${LATER}", "${HOME}", "$A", "${A:-1}", "$${A}", "\\${A}", "$(date)", "`date`"];
   const refused = ["A=1", ...others.map((value) => `B=${value}`), "C=${B}", "LATER=1"];
   await assertRefused([
     [refused.join("\n"), /^lines 2, 3, 4, 5, 6, 7, 8, 9: only \$\{NAME\} of an earlier line/u],
     [`A=${"x".repeat(1e6)}\nB=${"${A}".repeat(1000)}`, /^line 2 .* too much text/u],
   ]);
+});
+
+test("import: a .env file's escaped dollar sign is one dollar sign, and a doubtful one is refused", async () => {
+  const file =
+    String.raw`A=1
+PRICE="only \$5"
+NAMES="\$A \$` +
+    String.raw`{A} \$\$ \\$5"
+RAW='$$2y$$05 \$5'
+HASH=$2y$05$7hT0
+COPY=$` +
+    "{RAW}";
+  assert.deepEqual(await read(file), {
+    format: "env",
+    keys: {
+      A: "1",
+      PRICE: "only $5",
+      NAMES: "$A ${A} $$ \\$5",
+      RAW: String.raw`$$2y$$05 \$5`,
+      HASH: "$2y$05$7hT0",
+      COPY: String.raw`$$2y$$05 \$5`,
+    },
+    notes: [
+      String.raw`line 3: \\ in double quotes is one backslash, while single quotes keep both`,
+    ],
+  });
+  await assertRefused(
+    ["$$2y$$05", '"$$5"', "5$$", String.raw`\$5`].flatMap((value) =>
+      ["B", "PASSWORD"].map(
+        (name) => [`A=1\n${name}=${value}`, /^line 2: .*Compose.*single quotes/u] as const,
+      ),
+    ),
+  );
+});
+
+test("import: a line of a .env file is named if Compose would read a tab in it", async () => {
+  const { keys, notes } = await read(String.raw`A="a\tb"
+B='a\tb'
+C=a\tb`);
+  assert.deepEqual(
+    Object.values(keys),
+    Array.from({ length: 3 }, () => String.raw`a\tb`),
+  );
+  assert.match(notes.join("; "), /^line 1: \\t is kept[^;]*$/u);
 });
 
 test("import: .env files are parsed as in Node.js, including the 'export' keyword, quotes, comments and multi-line values", async () => {
