@@ -9,6 +9,7 @@ import "@quorate/testkit/inheriting-threads";
 const STORAGE_THREAD = new URL("../../dist/storage-thread.js", import.meta.url).href;
 const HANDLER_PROCESS = new URL("../../dist/handler-process.js", import.meta.url).href;
 const HANDLER_THREAD = new URL("../../dist/handler-thread.js", import.meta.url).href;
+const SIDE_THREAD = new URL("../../dist/side-thread.js", import.meta.url).href;
 const CERTIFICATE_THREAD = new URL("../../dist/certificate-thread.js", import.meta.url).href;
 
 /**
@@ -24,6 +25,7 @@ const REDIRECTS = new Map([
   ["#certificate-thread", CERTIFICATE_THREAD],
   ["#handler-process", HANDLER_PROCESS],
   ["#handler-thread", HANDLER_THREAD],
+  ["#side-thread", SIDE_THREAD],
   [PACKED_SQLITE, SQLITE],
 ]);
 

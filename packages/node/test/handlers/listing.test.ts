@@ -106,8 +106,8 @@ test("a linked list of the largest state that 512 MiB allow is printed within th
     selector: "",
     lastErrors: new Map(),
   };
-  const thread = new Worker(new URL("../../../../dist/handler-thread.js", import.meta.url), {
-    workerData: job,
+  const thread = new Worker(new URL("../../../../dist/side-thread.js", import.meta.url), {
+    workerData: { job: { kind: "listing", listing: job } },
     execArgv: [],
     resourceLimits: { maxOldGenerationSizeMb: 170 },
   });

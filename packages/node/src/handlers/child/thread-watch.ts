@@ -43,18 +43,21 @@ export class ThreadWatch {
   /** Returns null if the process may go on. */
   check(elapsedMs: number, residentBytes: number): LastWords | null {
     // The thread writes its step first, so an unchanged one means that this place is still current.
-    const [{ place }, step] = [this, this.#read(STEP)];
+    const { place } = this;
+    const step = this.#read(STEP);
     this.stalledMs = step === this.#step ? this.stalledMs + Math.min(elapsedMs, CHECK_MAX_MS) : 0;
     this.#step = step;
     const lateness = this.#describeLateness(place.position);
-    if (lateness !== null) return { ...place, reason: lateness };
+    if (lateness !== null) return { kind: "lastWords", ...place, reason: lateness };
     const excess = this.#describeExcess(residentBytes);
+    if (excess === null) return null;
     // Earlier calls may have taken that memory, so only a second try in a new process can tell.
-    return excess === null ? null : { ...place, position: IDLE, reason: excess };
+    return { kind: "lastWords", ...place, position: IDLE, reason: excess };
   }
 
   #describeLateness(position: number): string | null {
-    const [{ stalledMs }, timeoutMs] = [this, this.#read(TIMEOUT_MS)];
+    const { stalledMs } = this;
+    const timeoutMs = this.#read(TIMEOUT_MS);
     switch (position) {
       case DECODING:
         return null;

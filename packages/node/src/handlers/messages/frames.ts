@@ -22,21 +22,31 @@ export function encodeFrame(head: unknown, parts: readonly Uint8Array[] = []): B
 /** The socket must be a blocking one. */
 export function writeFrameSync(fd: number, head: unknown, parts?: readonly Uint8Array[]): void {
   const frame = encodeFrame(head, parts);
-  for (let at = 0; at < frame.length;) at += writeSync(fd, frame, at);
+  let at = 0;
+  while (at < frame.length) at += writeSync(fd, frame, at);
 }
 
 /** Returns a listener for a socket's chunks. A large frame is copied once. */
 export function readFrames<Head>(
   onFrame: (head: Head, parts: Uint8Array[]) => void,
 ): (chunk: Buffer) => void {
-  let [chunks, haveBytes, needBytes] = [[] as Buffer[], 0, RECORD_HEADER_BYTES];
+  let chunks: Buffer[] = [];
+  let haveBytes = 0;
+  // The chunks are joined only once they hold a header, and then once they hold its whole frame.
+  let needBytes = RECORD_HEADER_BYTES;
   return (chunk) => {
     chunks.push(chunk);
-    for (haveBytes += chunk.length; haveBytes >= needBytes;) {
+    haveBytes += chunk.length;
+    while (haveBytes >= needBytes) {
       const bytes = chunks.length === 1 ? (chunks[0] as Buffer) : Buffer.concat(chunks);
       const end = RECORD_HEADER_BYTES + bytes.readUInt32BE(0);
-      if (end > haveBytes) return void ([chunks, needBytes] = [[bytes], end]);
-      [haveBytes, needBytes] = [haveBytes - end, RECORD_HEADER_BYTES];
+      if (end > haveBytes) {
+        chunks = [bytes];
+        needBytes = end;
+        return;
+      }
+      haveBytes -= end;
+      needBytes = RECORD_HEADER_BYTES;
       chunks = haveBytes === 0 ? [] : [bytes.subarray(end)];
       const { head, parts } = decodeFrame<Head>(bytes.subarray(RECORD_HEADER_BYTES, end));
       onFrame(head, parts);
@@ -46,23 +56,29 @@ export function readFrames<Head>(
 
 /** The socket must be a blocking one. */
 export function readFrameSync<Head>(fd: number): Frame<Head> {
-  const read = (sizeBytes: number): Buffer => {
-    const bytes = Buffer.allocUnsafe(sizeBytes);
-    for (let at = 0, count; at < sizeBytes; at += count) {
-      if ((count = readSync(fd, bytes, at, sizeBytes - at, null)) === 0) {
-        throw new Error("the node has gone");
-      }
-    }
-    return bytes;
-  };
-  return decodeFrame(read(read(RECORD_HEADER_BYTES).readUInt32BE()));
+  const sizeBytes = readExactly(fd, RECORD_HEADER_BYTES).readUInt32BE();
+  return decodeFrame(readExactly(fd, sizeBytes));
+}
+
+function readExactly(fd: number, sizeBytes: number): Buffer {
+  const bytes = Buffer.allocUnsafe(sizeBytes);
+  let at = 0;
+  while (at < sizeBytes) {
+    const count = readSync(fd, bytes, at, sizeBytes - at, null);
+    if (count === 0) throw new Error("the node has gone");
+    at += count;
+  }
+  return bytes;
 }
 
 function decodeFrame<Head>(body: Buffer): Frame<Head> {
   const headEnd = endOfRecord(body, 0);
   const parts: Uint8Array[] = [];
-  for (let at = headEnd; at < body.length;) {
-    parts.push(body.subarray(at + RECORD_HEADER_BYTES, (at = endOfRecord(body, at))));
+  let at = headEnd;
+  while (at < body.length) {
+    const end = endOfRecord(body, at);
+    parts.push(body.subarray(at + RECORD_HEADER_BYTES, end));
+    at = end;
   }
   return { head: JSON.parse(body.toString("utf8", RECORD_HEADER_BYTES, headEnd)) as Head, parts };
 }

@@ -14,3 +14,7 @@ export interface ListingJob extends EncodedState {
  * many times as large as the encoded state, and the quota allows only for that.
  */
 export type Listing = readonly Uint8Array[] | string;
+
+export type SideJob =
+  | { readonly kind: "merge"; readonly state: EncodedState }
+  | { readonly kind: "listing"; readonly listing: ListingJob };

@@ -18,7 +18,10 @@ export class HandlerOutput {
 
   write(chunk: Uint8Array): void {
     if (this.#droppedBytes === 0) {
-      if (this.#stream.writableLength < UNREAD_MAX_BYTES) return void this.#stream.write(chunk);
+      if (this.#stream.writableLength < UNREAD_MAX_BYTES) {
+        this.#stream.write(chunk);
+        return;
+      }
       // The log may go to the same pipe, and then only the second warning gets through.
       this.#warn("drops the output of its handlers, because nobody reads it");
       this.#stream.once("drain", () => {

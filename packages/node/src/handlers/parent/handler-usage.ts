@@ -6,7 +6,10 @@ let endedCpuSeconds = 0;
 
 /** @param report Null once the process has ended. */
 export function noteUsage(child: object, report: ProcessReport | null): void {
-  if (report !== null) return void lastReports.set(child, report);
+  if (report !== null) {
+    lastReports.set(child, report);
+    return;
+  }
   endedCpuSeconds += lastReports.get(child)?.cpuSeconds ?? 0;
   lastReports.delete(child);
 }

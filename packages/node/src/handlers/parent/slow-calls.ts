@@ -27,12 +27,15 @@ export class SlowCalls {
   /** Null if none was slow. */
   worst(nowMs: number): SlowCall | null {
     this.#forgetOld(nowMs);
-    let [worst, worstMs]: [SlowCall | null, number] = [null, 0];
+    let worst: SlowCall | null = null;
+    let worstMs = 0;
     for (const [name, calls] of Map.groupBy(this.#calls, (call) => call.name)) {
       const longestMs = Math.max(...calls.map(({ durationMs }) => durationMs));
       const totalMs = calls.reduce((sum, { durationMs }) => sum + durationMs, 0);
-      if (totalMs <= worstMs || (longestMs < LONGEST_MIN_MS && totalMs < TOTAL_MIN_MS)) continue;
-      [worst, worstMs] = [{ kind: this.#kind, name, longestMs }, totalMs];
+      const isSlow = longestMs >= LONGEST_MIN_MS || totalMs >= TOTAL_MIN_MS;
+      if (!isSlow || totalMs <= worstMs) continue;
+      worst = { kind: this.#kind, name, longestMs };
+      worstMs = totalMs;
     }
     return worst;
   }

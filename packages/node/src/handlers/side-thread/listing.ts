@@ -29,7 +29,9 @@ function* timerLines(root: LeanRoot, { selector, lastErrors }: ListingJob): Gene
 
 function paginate(pieces: Iterable<string>): Uint8Array[] {
   const pages: Uint8Array[] = [];
-  let [rest, text] = [Buffer.alloc(0), ""];
+  // Pieces are joined as text, because encoding each by itself is slow. Pages are cut by bytes.
+  let text = "";
+  let rest = Buffer.alloc(0);
   const addPage = (): void => {
     const page = deflateRawSync(rest.subarray(0, PAGE_BYTES), { level: constants.Z_BEST_SPEED });
     // A short result is a view of a larger buffer.
@@ -37,10 +39,14 @@ function paginate(pieces: Iterable<string>): Uint8Array[] {
     rest = rest.subarray(PAGE_BYTES);
   };
   const flush = (): void => {
-    [rest, text] = [Buffer.concat([rest, Buffer.from(text)]), ""];
+    rest = Buffer.concat([rest, Buffer.from(text)]);
+    text = "";
     while (rest.length > PAGE_BYTES) addPage();
   };
-  for (const piece of pieces) if ((text += piece).length >= PAGE_BYTES) flush();
+  for (const piece of pieces) {
+    text += piece;
+    if (text.length >= PAGE_BYTES) flush();
+  }
   flush();
   addPage();
   return pages;

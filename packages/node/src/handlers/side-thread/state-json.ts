@@ -71,9 +71,11 @@ export function* partAsJson(
     return hasKeys ? "{" : "[";
   };
   yield begin(part, partPath);
-  for (let open; (open = stack.at(-1)) !== undefined;) {
+  while (stack.length > 0) {
+    const open = stack.at(-1) as Open;
     const hasLines = stack.length <= linesDepth;
-    const next = (open.entries ??= resume(open)).next();
+    open.entries ??= resume(open);
+    const next = open.entries.next();
     if (next.done === true) stack.pop();
     const lineBreak = hasLines ? `\n${"  ".repeat(stack.length)}` : "";
     if (next.done === true) {
@@ -83,7 +85,9 @@ export function* partAsJson(
     const key = String(next.value[0]);
     const label = open.hasKeys ? JSON.stringify(key) + (hasLines ? ": " : ":") : "";
     const path = extendPath(open.path, key);
-    yield (open.printedCount++ === 0 ? "" : ",") + lineBreak + label + begin(next.value[1], path);
+    const comma = open.printedCount === 0 ? "" : ",";
+    open.printedCount += 1;
+    yield comma + lineBreak + label + begin(next.value[1], path);
     if (stack.at(-1) !== open && sizeOf(open.container) <= RESUMED_MAX) open.entries = null;
   }
 }
@@ -115,7 +119,10 @@ function entriesOf(container: LeanObject | unknown[]): Iterable<Entry> {
 
 function* numbered(items: Iterable<unknown>): Generator<Entry> {
   let at = 0;
-  for (const item of items) yield [at++, item];
+  for (const item of items) {
+    yield [at, item];
+    at += 1;
+  }
 }
 
 /** Keys such as 1 and "1" would become one property, so their Map is printed as a list of pairs. */
