@@ -111,7 +111,8 @@ export class ChangeHistory {
     const { versions, authors } = this.#state;
     const fields = versions.fieldsOf(versionId);
     const user = authors.nameOf(authorOf(fields));
-    return { kv: versions.recordOf(versionId), timeMs: timeOf(fields), user };
+    const change = { kv: versions.recordOf(versionId), timeMs: timeOf(fields), user };
+    return versions.isExpiredDeletion(versionId) ? { ...change, reason: "expired" } : change;
   }
 }
 

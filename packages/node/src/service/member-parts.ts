@@ -11,6 +11,7 @@ import type { UpgradeHold } from "../membership/upgrade-hold.ts";
 import type { Disk } from "./disk/disk.ts";
 import type { ProgressMonitor } from "./progress-monitor.ts";
 import type { ClusterClock } from "./writes/cluster-clock.ts";
+import type { KeyExpiry } from "./writes/key-expiry.ts";
 import type { Proposer } from "./writes/proposer.ts";
 import type { StateMachineParts } from "./state-machine/state-machine-parts.ts";
 
@@ -27,6 +28,7 @@ export interface ServiceDependencies extends Replica {
   readonly progress: ProgressMonitor;
   readonly disk: Disk;
   readonly clusterClock: ClusterClock;
+  readonly keyExpiry: KeyExpiry;
   readonly proposer: Proposer;
   readonly memoryBudget: MemoryBudget;
   /** Null if fault injection is disabled. */

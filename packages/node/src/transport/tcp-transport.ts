@@ -17,6 +17,7 @@ import { createDialer } from "./connect.ts";
 import { mayStall } from "./congestion.ts";
 import { describeRefusal, isFromCopy } from "./copy-refusal.ts";
 import { InboundConnections } from "./inbound.ts";
+import type { WallClockBounds } from "./peer-clock.ts";
 import { LinkFaultInjector } from "./link-fault-injector.ts";
 import type { PeerLinkLimits } from "./link-limits.ts";
 import type { CutDirections, PeerLink } from "./peer-link.ts";
@@ -50,6 +51,8 @@ export interface TcpTransportOptions {
   readonly dialer?: Dialer;
   readonly limits: PeerLinkLimits;
   readonly clock: Clock;
+  /** This node's wall clock, in ms since 1970, which its peers read. Default: they get no reading. */
+  readonly wallMs?: () => number;
   readonly random: Random;
   /** Validates the Hello that a dialed node replied with. By default, all are accepted. */
   readonly judge?: (hello: Hello) => HelloRefused | null;
@@ -267,7 +270,9 @@ export class TcpTransport implements Transport {
     if (!this.#closed) {
       (this.#peers.get(id) ?? this.#startPeer(id, NO_ADDRESSES)).onAdmitted(remoteHello);
     }
+    const { wallMs } = this.#options;
     return {
+      ...(wallMs === undefined ? {} : { wallMs }),
       onMessage: (message) => {
         if (this.#inbound.isCurrent(connection)) this.#receive(id, connection, message);
       },
@@ -324,6 +329,11 @@ export class TcpTransport implements Transport {
     return [...this.#members].every(
       (id) => this.#peers.get(id)?.messageLink.hasFinishedFirstDial !== false,
     );
+  }
+
+  /** What the peer's wall clock shows now. Null if this node has never read it. */
+  wallClockOf(id: NodeId): WallClockBounds | null {
+    return this.#peers.get(id)?.messageLink.peerClock.read() ?? null;
   }
 
   /**

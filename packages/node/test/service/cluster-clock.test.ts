@@ -9,7 +9,7 @@ import { SimClock } from "../server/sim-clock.ts";
 /** A follower that has just applied a command stamped at 50 s, and has one lease. */
 class Member {
   readonly time = new SimClock();
-  readonly store = { clusterTimeMs: 50_000, leaseCount: 1 };
+  readonly store = { clusterTimeMs: 50_000, leaseCount: 1, expiringKeyCount: 0 };
   newestMs = 50_000;
   readonly clock: ClusterClock;
   #view = viewOf({ role: "follower", leaderId: "n2", commitIndex: 0, lastLogIndex: 0 });

@@ -16,4 +16,6 @@ export const PONG = t.message("Pong", 0x04, {
    * the other side tell a busy process from a slow network. Absent means 0.
    */
   busyMs: t.optional(namedInteger("busyMs"), 0),
+  /** The sender's wall clock, in ms since 1970. Only a member's Pong to another member has it. */
+  wallMs: t.optional(namedInteger("wallMs"), 0),
 });

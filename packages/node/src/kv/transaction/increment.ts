@@ -31,7 +31,8 @@ export function resolveIncrement(
   const value = Buffer.from(String(sum));
   // Not a program's own lease, which it may revoke on seeing that the key existed.
   const addsTtl =
-    put.lease !== null && isTtlLeaseId(put.lease) && hasFeature(state, "incrementAddsTtl");
+    put.lease !== null &&
+    (isTtlLeaseId(put.lease) ? hasFeature(state, "incrementAddsTtl") : state.isExpiryId(put.lease));
   const ignoreLease = exists && (!addsTtl || store.hasLease(version));
   return { ...put, value, ignoreLease, lease: ignoreLease ? null : put.lease };
 }

@@ -228,9 +228,22 @@ export class TransactionDraft implements SizedSource {
   #leaseOf(record: number): LeaseId | null {
     if (record > NO_SLOT) return leaseIdOf(this.#store.fieldsOf(record));
     const { operation, replacedRecord } = this.#putOf(record);
-    return operation.ignoreLease && replacedRecord !== NO_SLOT
-      ? this.#leaseOf(replacedRecord)
-      : operation.lease;
+    if (operation.ignoreLease && replacedRecord !== NO_SLOT) return this.#leaseOf(replacedRecord);
+    // The leader dates a retry's TTL anew, but the reply must show the time that was stored.
+    const original = operation.lease === null ? NO_SLOT : this.#findOriginalPut(operation.key);
+    return original === NO_SLOT ? operation.lease : this.#leaseOf(original);
+  }
+
+  /** In a retry, the record that the first execution wrote for `key`. Otherwise {@link NO_SLOT}. */
+  #findOriginalPut(key: Uint8Array): number {
+    const store = this.#store;
+    const revision = this.#basePoint.revision + 1;
+    const slot = revision <= this.#state.revision ? store.slotOf(key) : NO_SLOT;
+    if (slot === NO_SLOT) return NO_SLOT;
+    const last = store.versionOrDeletionAt(slot, { revision, sub: Infinity });
+    // A later step of the transaction may have deleted the key again.
+    const put = last !== NO_SLOT && store.isDeletion(last) ? store.olderOf(last) : last;
+    return put !== NO_SLOT && store.modRevisionOf(put) === revision ? put : NO_SLOT;
   }
 
   #putOf(record: number): DraftPut {

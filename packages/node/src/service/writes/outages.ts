@@ -64,12 +64,17 @@ export class Outages {
     this.#bucketFullAtMs = nowMs + SHORT_OUTAGE_BURST_LIMIT * SHORT_OUTAGE_INTERVAL_MS;
   }
 
+  /** Whether a period without commits is longer than a failover or a slow commit. */
+  isStall(downMs: number): boolean {
+    return downMs > this.#outageThresholdMs;
+  }
+
   /**
    * Whether a period without commits, which lasted `downMs` and ended at `nowMs`, counts as an
    * outage.
    */
   isOutage(downMs: number, nowMs: number): boolean {
-    if (downMs <= this.#outageThresholdMs) return false;
+    if (!this.isStall(downMs)) return false;
     const hasToken =
       this.#bucketFullAtMs - nowMs <= (SHORT_OUTAGE_BURST_LIMIT - 1) * SHORT_OUTAGE_INTERVAL_MS;
     return hasToken || downMs > SHORT_OUTAGE_MAX_MS;

@@ -116,7 +116,7 @@ class Leader {
     this.#random = random;
     this.#indexStep = indexStep;
     this.#servesEtcd = random.chance(0.5);
-    const { proposer, clusterClock, store, clock, disk, roster } = node.parts;
+    const { proposer, clusterClock, keyExpiry, store, clock, disk, roster } = node.parts;
     const historyBytes = random.pick([300, DEFAULT_STORE_LIMITS.historyBytes]);
     const config = { storeLimits: { ...DEFAULT_STORE_LIMITS, historyBytes } };
     roster.anyServesEtcd = () => this.#servesEtcd;
@@ -127,6 +127,7 @@ class Leader {
       random,
       proposer,
       clusterClock,
+      keyExpiry,
       disk,
       roster,
     });

@@ -85,10 +85,11 @@ export class KeepAlive {
 
   /**
    * Completes the round-trip measurement. Pongs arrive in order, so a Pong with a higher nonce also
-   * counts: it means that the awaited Pong was lost.
+   * counts: it means that the awaited Pong was lost. Returns the time since the Ping, or null if the
+   * Pong completes no measurement.
    */
-  pongReceived(nonce: number): void {
-    if (this.#pingSentAt === null || nonce < this.#awaitedNonce) return;
+  pongReceived(nonce: number): number | null {
+    if (this.#pingSentAt === null || nonce < this.#awaitedNonce) return null;
     const sampleMs = this.#stack.nowMs() - this.#pingSentAt;
     this.#pingSentAt = null;
     const expectedMaxMs =
@@ -100,6 +101,7 @@ export class KeepAlive {
     this.#isRemeasuring = !this.#isRemeasuring && sampleMs > expectedMaxMs;
     if (this.#isRemeasuring) this.#pingUnlessOutstanding();
     else this.roundTripMs = sampleMs;
+    return sampleMs;
   }
 
   /**

@@ -1,5 +1,11 @@
 import type { LeaseId, LeaseReply } from "@quorate/wire";
-import { asOwnLeaseId, isTtlLeaseId, LIMITS, ttlLeaseMessage } from "@quorate/wire";
+import {
+  asOwnLeaseId,
+  isReservedLeaseId,
+  isTtlLeaseId,
+  LIMITS,
+  ttlLeaseMessage,
+} from "@quorate/wire";
 import type * as etcd from "@quorate/wire/etcd";
 import { Code, EtcdError } from "@quorate/wire/etcd";
 import { leaseIdOf } from "../../../kv/primitives/lease-id.ts";
@@ -79,7 +85,7 @@ export function grant(
     throw etcdError(Code.outOfRange, "too large lease TTL");
   }
   // Its holder could neither renew nor revoke it.
-  if (id !== null && isTtlLeaseId(id)) {
+  if (id !== null && (isTtlLeaseId(id) || isReservedLeaseId(id))) {
     throw etcdError(Code.invalidArgument, `lease ID ${id} is reserved: choose another, or pass 0`);
   }
   const leaseId = id ?? randomLeaseId(backend);

@@ -1,0 +1,96 @@
+import { EXPIRY_MAX_MS, expiryId } from "@quorate/wire";
+import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { ClusterClock, Period } from "./cluster-clock.ts";
+import { withExpiryTimes } from "./expiry-times.ts";
+import type { MajorityClock } from "./majority-clock.ts";
+import { OUTAGE_MIN_MS, Outages } from "./outages.ts";
+
+interface Dependencies {
+  readonly store: Pick<KvStateMachine, "earliestExpiryMs" | "isReservedId">;
+  readonly clock: Pick<Clock, "nowMs">;
+  readonly clusterClock: Pick<ClusterClock, "isPaused" | "lastStall" | "lastElection">;
+  readonly majorityClock: Pick<MajorityClock, "reachedMs" | "notPassedMs">;
+}
+
+/** A leader's decisions about expiry times: which one a TTL gets, and which have passed (decision 55). */
+export class KeyExpiry {
+  readonly #node: Dependencies;
+  #judgedElection: Period | null = null;
+  /** The time before this leader's election, if an overdue key shows that nothing was committed then. */
+  #stallBeforeElection: Period | null = null;
+
+  constructor(node: Dependencies) {
+    this.#node = node;
+  }
+
+  /** The time from which a TTL counts that is given now. */
+  startMs(): number {
+    return this.#node.majorityClock.notPassedMs();
+  }
+
+  /**
+   * The command with an expiry time for each TTL. Below data format 16 a TTL stays, and the store
+   * answers it with `leaseNotFound`.
+   */
+  date<Command extends { readonly kind: string }>(command: Command): Command {
+    let startMs: number | undefined;
+    return withExpiryTimes(command, (id, ttlMs) => {
+      if (!this.#node.store.isReservedId(id)) return id;
+      startMs ??= this.startMs();
+      return expiryId(Math.min(startMs + ttlMs, EXPIRY_MAX_MS));
+    });
+  }
+
+  /** The time left until `timeMs`. Null once it has passed, and no key up to it remains. */
+  remainingMs(timeMs: number): number | null {
+    const { majorityClock, store } = this.#node;
+    const reachedMs = majorityClock.reachedMs();
+    if (reachedMs === null) return Math.max(0, timeMs - this.startMs());
+    if (timeMs > reachedMs) return timeMs - reachedMs;
+    return store.earliestExpiryMs <= timeMs ? 0 : null;
+  }
+
+  /** The time up to which keys are to be deleted now. Null if that would delete none. */
+  dueThroughMs(): number | null {
+    const { store, clusterClock, majorityClock } = this.#node;
+    if (store.earliestExpiryMs === Infinity) {
+      this.#judgedElection = clusterClock.lastElection;
+      this.#stallBeforeElection = null;
+      return null;
+    }
+    const reachedMs = majorityClock.reachedMs();
+    if (reachedMs === null || clusterClock.isPaused) return null;
+    this.#judgeElection(reachedMs - store.earliestExpiryMs);
+    const heldMs = Math.max(
+      this.#heldMs(clusterClock.lastStall),
+      this.#heldMs(this.#stallBeforeElection),
+    );
+    const throughMs = Math.floor(reachedMs - heldMs);
+    return store.earliestExpiryMs <= throughMs ? throughMs : null;
+  }
+
+  /**
+   * Without leases an idle leader writes nothing, so its followers cannot tell whether it could. But
+   * one that could would not have left a key overdue.
+   */
+  #judgeElection(overdueMs: number): void {
+    const { lastElection } = this.#node.clusterClock;
+    if (lastElection === null || lastElection === this.#judgedElection) return;
+    this.#judgedElection = lastElection;
+    const overdueAtElectionMs = overdueMs - (this.#node.clock.nowMs() - lastElection.endMs);
+    this.#stallBeforeElection = overdueAtElectionMs > OUTAGE_MIN_MS ? lastElection : null;
+  }
+
+  /**
+   * How far expiry stays behind the clock after `stall`. Leases are not charged for a stall that has
+   * no grace period, but an expiry time is. So the keys that have come due since it began get one.
+   * Older ones do not, so that they go even if one stall follows another.
+   */
+  #heldMs(stall: Period | null): number {
+    if (stall === null) return 0;
+    const nowMs = this.#node.clock.nowMs();
+    const isInGracePeriod = nowMs < stall.endMs + Outages.graceMs(stall.endMs - stall.startMs);
+    return isInGracePeriod ? nowMs - stall.startMs : 0;
+  }
+}
