@@ -397,11 +397,17 @@ const { transaction, answer } = fc.letrec<{
   }),
 }));
 
-const watchEvent: fc.Arbitrary<WatchEvent> = record({
-  type: fc.constantFrom("put", "delete"),
-  kv: keyRecord,
-  prevKv: orNull(keyRecord),
-});
+const expired = fc.constant("expired");
+const watchEvent: fc.Arbitrary<WatchEvent> = fc.oneof(
+  record({ type: fc.constantFrom("put", "delete"), kv: keyRecord, prevKv: orNull(keyRecord) }),
+  record({
+    type: fc.constant("delete"),
+    kv: keyRecord,
+    prevKv: orNull(keyRecord),
+    reason: expired,
+  }),
+);
+const changeFields = { kv: keyRecord, timeMs: orNull(integer), user: orNull(name) };
 
 const sessionOperation: fc.Arbitrary<SessionOperation> = record({
   sessionId: integer,
@@ -473,6 +479,7 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
   Pong: fc.oneof(
     message("Pong", { nonce: integer }),
     message("Pong", { nonce: integer, busyMs: fc.integer({ min: 1 }) }),
+    message("Pong", { nonce: integer, wallMs: fc.integer({ min: 1 }) }),
   ),
   Fragment: message("Fragment", { isFirst: fc.boolean(), roundTripMs: integer, data: bytes() }),
   RequestVote: message("RequestVote", {
@@ -680,7 +687,10 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
     requestId: integer,
     revision: integer,
     compactRevision: integer,
-    changes: fc.array(record({ kv: keyRecord, timeMs: orNull(integer), user: orNull(name) }), few),
+    changes: fc.array(
+      fc.oneof(record(changeFields), record({ ...changeFields, reason: expired })),
+      few,
+    ),
     rest: orNull(historyCursor),
   }),
   ...overviewMessages,
@@ -772,7 +782,10 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
   ),
   GetReply: message("GetReply", {
     requestId: integer,
-    found: orNull(found),
+    found: fc.oneof(
+      orNull(found),
+      fc.tuple(found, integer).map(([value, expiresAtMs]) => ({ ...value, expiresAtMs })),
+    ),
     revision: integer,
     appliedIndex: integer,
     ageMs: measure,

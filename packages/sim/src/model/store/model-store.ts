@@ -22,6 +22,8 @@ export interface ModelChange {
   readonly record: ModelRecord;
   /** The wall-clock time of that entry, if the store records it. */
   readonly timeMs: number | null;
+  /** Only for a delete, if the key's expiry time or its lease ran out. */
+  readonly reason?: "expired";
 }
 
 export function toByteText(bytes: Uint8Array): ByteText {
@@ -75,14 +77,19 @@ export class ModelStore {
     this.#add(index, { key, value, createRevision, modRevision: revision, version, lease });
   }
 
-  delete(index: LogIndex, revision: number, key: ByteText): void {
+  delete(index: LogIndex, revision: number, key: ByteText, isExpiry = false): void {
     const tombstone = { value: "", createRevision: 0, version: 0, lease: null };
-    this.#add(index, { key, modRevision: revision, ...tombstone });
+    this.#add(index, { key, modRevision: revision, ...tombstone }, isExpiry);
   }
 
-  #add(index: LogIndex, record: ModelRecord): void {
+  #add(index: LogIndex, record: ModelRecord, isExpiry = false): void {
     this.revision = record.modRevision;
-    this.changes.push({ index, record, timeMs: this.timeMs });
+    this.changes.push({
+      index,
+      record,
+      timeMs: this.timeMs,
+      ...(isExpiry && { reason: "expired" }),
+    });
     this.#versionsByKey.getOrInsert(record.key, []).push(record);
   }
 }

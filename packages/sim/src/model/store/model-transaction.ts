@@ -30,6 +30,7 @@ export interface TransactionContext {
   readonly allowsIncrements: boolean;
   readonly incrementsAddTtl: boolean;
   isLeaseAlive(lease: string): boolean;
+  isExpiryTime(lease: string): boolean;
 }
 
 /** An operation other than a nested transaction. */
@@ -102,10 +103,11 @@ function sumOf(store: ModelStore, { key, increment }: IncrementOperation): ByteT
 function keepsLease(
   before: ModelRecord | null,
   { lease }: IncrementOperation,
-  { incrementsAddTtl }: TransactionContext,
+  context: TransactionContext,
 ): boolean {
   if (before === null) return false;
-  return before.lease !== null || !incrementsAddTtl || lease === null || !isTtlLeaseId(lease);
+  if (before.lease !== null || lease === null) return true;
+  return !context.isExpiryTime(lease) && !(context.incrementsAddTtl && isTtlLeaseId(lease));
 }
 
 function checkPut(
@@ -124,7 +126,8 @@ function checkPut(
     (one) => one.kind === "deleteRange" && isKeyInRange(one, key),
   );
   if (needsExistingKey && (wasDeleted || store.find(key) === null)) return refusal("keyNotFound");
-  return step.lease === null || context.isLeaseAlive(step.lease) ? null : refusal("leaseNotFound");
+  if (step.lease === null || context.isExpiryTime(step.lease)) return null;
+  return context.isLeaseAlive(step.lease) ? null : refusal("leaseNotFound");
 }
 
 function checkRange(
