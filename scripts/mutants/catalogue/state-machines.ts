@@ -43,14 +43,14 @@ export const UNSAFE_STATE_MACHINE_MUTANTS: readonly Mutant[] = [
   {
     ...SIMULATED,
     name: "timer-runs-twice",
-    file: `${SOURCE}/handlers/calls/batch-runner.ts`,
+    file: `${SOURCE}/handlers/calls/call-runner.ts`,
     find: "if (timerId !== null) scope?.removeTimer(timerId);",
     replace: "if (timerId !== null && (terms?.index ?? 0) % 8 > 0) scope?.removeTimer(timerId);",
   },
   {
     ...SIMULATED,
     name: "failed-timer-is-dropped",
-    file: `${SOURCE}/handlers/calls/batch-runner.ts`,
+    file: `${SOURCE}/handlers/calls/call-runner.ts`,
     find: 'if (status === "refused") scope.removeTimer(id);',
     replace: "if (status !== null) scope.removeTimer(id);",
   },
@@ -72,7 +72,7 @@ export const UNSAFE_STATE_MACHINE_MUTANTS: readonly Mutant[] = [
   {
     ...SIMULATED,
     name: "key-without-its-effects",
-    file: `${SOURCE}/handlers/calls/batch-runner.ts`,
+    file: `${SOURCE}/handlers/calls/call-runner.ts`,
     find: "thrown = error;\n        scope = null;",
     replace: "thrown = error;",
   },

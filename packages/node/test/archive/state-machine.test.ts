@@ -38,20 +38,20 @@ async function record(
   options: WriteOptions = {},
 ): Promise<MemoryArchive> {
   const code = stateMachineCodeOf(DEFINITION()) ?? assert.fail();
-  const [host, machine] = [new BatchRunner(code), new LoggedMachine()];
+  const [runner, machine] = [new BatchRunner(code), new LoggedMachine()];
   const [store, recording] = [new KvStateMachine(machine), new Recording(() => false)];
   const image = DEFINITION().save();
   const commandAt = (index: number): KvCommand => {
     if (index === 1) return { kind: "upgrade", level: NEWEST_LEVEL };
     const entry = { kind: "machine", base: machine.version, offset: 0, label: NO_EFFECTS } as const;
     if (index === 2) return { ...entry, step: "state", body: image };
-    const result = host.run({
+    const result = runner.run({
       kind: "command",
       image: index === 3 ? image : null,
       effects: NO_EFFECTS,
       timeoutMs: 0,
       calls: [encodeTypedCall("fill", textBytes)],
-      commands: { index, timeMs: 0, outcomeMaxBytes: Infinity, isFull: false },
+      commands: { index, timeMs: 0, outcomeMaxBytes: Infinity, room: { kind: "free" } as const },
     });
     assert.ok(result.kind === "ran");
     const outcome = {

@@ -14,7 +14,12 @@ type State = ReturnType<typeof createState>;
 
 function batchOf(image: Uint8Array, names: readonly string[]): CallBatch {
   const calls = names.map((name) => Buffer.from(name));
-  const commands = { index: 7, timeMs: 1, outcomeMaxBytes: Infinity, isFull: false };
+  const commands = {
+    index: 7,
+    timeMs: 1,
+    outcomeMaxBytes: Infinity,
+    room: { kind: "free" } as const,
+  };
   return { kind: "command", image, effects: NO_EFFECTS, calls, timeoutMs: 1000, commands };
 }
 
@@ -23,9 +28,9 @@ function runBatch(handler: (state: State, index: number) => unknown, count = 1) 
   const instance = defineStateMachine(createState()).command("run", (state, _, { index }) =>
     handler(state, index),
   )();
-  const host = new BatchRunner(stateMachineCodeOf(instance) ?? assert.fail());
+  const runner = new BatchRunner(stateMachineCodeOf(instance) ?? assert.fail());
   const journal = new StateJournal(instance.save());
-  const result = host.run(
+  const result = runner.run(
     batchOf(
       instance.save(),
       Array.from({ length: count }, () => "run"),

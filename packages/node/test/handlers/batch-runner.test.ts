@@ -13,7 +13,8 @@ import { StateJournal } from "../../src/kv/machine/state-journal.ts";
 import { weigh } from "../../src/handlers/object-state/weigh.ts";
 import { type Change, CHANGES, createState } from "../applications/generated-changes.ts";
 
-const TERMS = { index: 1, timeMs: 1, outcomeMaxBytes: Infinity, isFull: false };
+const TERMS = { index: 1, timeMs: 1, outcomeMaxBytes: Infinity, room: { kind: "free" } as const };
+const FULL = { room: { kind: "full", reserveBytes: 0 } } as const;
 const BATCH = { image: null, effects: NO_EFFECTS, calls: [Buffer.from("run")], timeoutMs: 1 };
 
 const decode = (reply: Uint8Array) => ({
@@ -31,15 +32,15 @@ function createLeader<State extends object>(
   const instance = defineStateMachine(initial)
     .command("run", (state) => handler(state), { allowWhenFull })
     .query("run", (state) => handler(state))();
-  const host = new BatchRunner(stateMachineCodeOf(instance) ?? assert.fail());
+  const runner = new BatchRunner(stateMachineCodeOf(instance) ?? assert.fail());
   const journal = earlier ?? new StateJournal(instance.save());
-  host.run({ ...BATCH, kind: "command", ...journal.state, calls: [] });
+  runner.run({ ...BATCH, kind: "command", ...journal.state, calls: [] });
   return {
     journal,
     state: () => decodeState(journal.state)[1],
     apply(next: typeof handler, terms: Partial<CommandTerms> = {}) {
       handler = next;
-      const result = host.run({ ...BATCH, kind: "command", commands: { ...TERMS, ...terms } });
+      const result = runner.run({ ...BATCH, kind: "command", commands: { ...TERMS, ...terms } });
       assert.ok(result.kind === "ran");
       const { reply, effects } = decodeOutcome(result.results[0] ?? assert.fail());
       journal.append(effects);
@@ -47,7 +48,7 @@ function createLeader<State extends object>(
     },
     query(next: typeof handler) {
       handler = next;
-      const result = host.run({ ...BATCH, kind: "query", ...journal.state });
+      const result = runner.run({ ...BATCH, kind: "query", ...journal.state });
       assert.ok(result.kind === "ran");
       return decode(result.results[0] ?? assert.fail());
     },
@@ -196,12 +197,11 @@ test("handlers: effects beyond the limit fail, and a full state may change but n
     leader.apply((state) => (state.text = "x".repeat(length)).length, terms).value;
   assert.match(String(store(1000, { outcomeMaxBytes: 1000 })), /limit is 1000/u);
   assert.equal(store(900, { outcomeMaxBytes: 1000 }), 900);
-  const full = { isFull: true };
-  assert.match(String(store(901, full)), /store-max-bytes/u);
-  assert.equal(leader.apply(({ list }) => list.push({ n: 3 }), full).status, "failed");
-  assert.equal(store(1, full), 1);
-  leader.apply((state) => (state.count += 1e6), full);
-  leader.apply((state) => (state.list = state.list.filter(({ n }) => n > 1)), full);
+  assert.match(String(store(901, FULL)), /store-max-bytes/u);
+  assert.equal(leader.apply(({ list }) => list.push({ n: 3 }), FULL).status, "failed");
+  assert.equal(store(1, FULL), 1);
+  leader.apply((state) => (state.count += 1e6), FULL);
+  leader.apply((state) => (state.list = state.list.filter(({ n }) => n > 1)), FULL);
   assert.deepEqual(leader.state(), { count: 1e6, text: "x", list: [{ n: 2 }] });
 });
 
@@ -209,7 +209,7 @@ test("allowWhenFull: a second reference to a large object is small, and moving o
   const initial = { jobs: [{ text: "x".repeat(5000) }], taken: [] as unknown[] };
   const leader = createLeader(initial, undefined, true);
   const run = (handler: (state: typeof initial) => unknown) =>
-    leader.apply(handler, { isFull: true, reserveBytes: 100 }).status;
+    leader.apply(handler, { room: { kind: "full", reserveBytes: 100 } }).status;
   assert.equal(
     run(({ jobs, taken }) => taken.push(jobs[0])),
     "ok",
@@ -228,18 +228,15 @@ test("handlers: a reference into a full graph weighs no more than the reference"
   const root = { parent: null as unknown, children: [] as unknown[], text: "x".repeat(5000) };
   const leader = createLeader({ root, mark: null as unknown });
   const add = (state: { root: typeof root }) => state.root.children.push({ parent: state.root });
-  assert.equal(leader.apply(add, { isFull: true }).status, "failed");
-  assert.equal(
-    leader.apply((state) => void (state.mark = state.root), { isFull: true }).status,
-    "ok",
-  );
+  assert.equal(leader.apply(add, FULL).status, "failed");
+  assert.equal(leader.apply((state) => void (state.mark = state.root), FULL).status, "ok");
 });
 
 test("handlers: a new version's field is not the growth of the command that logs it", () => {
   const { journal } = createLeader({ list: ["a", "b"] });
   const leader = createLeader({ list: [] as string[], added: "x".repeat(100) }, journal);
-  assert.equal(leader.apply(({ list }) => list.push("c"), { isFull: true }).status, "failed");
-  assert.equal(leader.apply(({ list }) => list.pop(), { isFull: true }).status, "ok");
+  assert.equal(leader.apply(({ list }) => list.push("c"), FULL).status, "failed");
+  assert.equal(leader.apply(({ list }) => list.pop(), FULL).status, "ok");
   assert.deepEqual(leader.state(), { list: ["a"], added: "x".repeat(100) });
 });
 
@@ -252,8 +249,8 @@ test("weighing a graph ends at the size that decides", () => {
 
 test("handlers: a full state's text is weighed in bytes", () => {
   const leader = createLeader({ text: "abc" });
-  assert.equal(leader.apply((state) => (state.text = "日本"), { isFull: true }).status, "failed");
-  assert.equal(leader.apply((state) => (state.text = "日"), { isFull: true }).status, "ok");
+  assert.equal(leader.apply((state) => (state.text = "日本"), FULL).status, "failed");
+  assert.equal(leader.apply((state) => (state.text = "日"), FULL).status, "ok");
 });
 
 test("allowWhenFull: in an overgrown state, a removed object refills the reserve but pays for nothing", () => {
@@ -262,13 +259,13 @@ test("allowWhenFull: in an overgrown state, a removed object refills the reserve
     .command("take", ({ notes }) => notes.push("x".repeat(80)), { allowWhenFull: true })
     .command("swap", ({ jobs, notes }) => notes.push(jobs.pop()?.text.slice(50) ?? ""))
     .command("finish", ({ jobs }) => void jobs.pop())();
-  const host = new BatchRunner(stateMachineCodeOf(instance) ?? assert.fail());
-  const result = host.run({
+  const runner = new BatchRunner(stateMachineCodeOf(instance) ?? assert.fail());
+  const result = runner.run({
     ...BATCH,
     ...new StateJournal(instance.save()).state,
     kind: "command",
     calls: ["take", "take", "swap", "finish", "take"].map((name) => Buffer.from(name)),
-    commands: { ...TERMS, isFull: true, isOvergrown: true, reserveBytes: 100 },
+    commands: { ...TERMS, room: { kind: "overgrown", reserveBytes: 100 } },
   });
   assert.ok(result.kind === "ran");
   assert.deepEqual(
@@ -295,7 +292,7 @@ test("handlers: a long Set or Map gives the same answers before and after it is 
   }
 });
 
-test("handler host: the log gets no properties of an error, also of one from an old-style constructor", () => {
+test("handler runner: the log gets no properties of an error, also of one from an old-style constructor", () => {
   const leader = createLeader({});
   const inheriting = (): Error => Object.create(Error.prototype) as Error;
   const withStack = inheriting();

@@ -148,7 +148,13 @@ function runBatch(
     effects: NO_EFFECTS,
     calls,
     timeoutMs: Infinity,
-    commands: { index: 1, timeMs: 1, outcomeMaxBytes: Infinity, isFull: false, draft },
+    commands: {
+      index: 1,
+      timeMs: 1,
+      outcomeMaxBytes: Infinity,
+      room: { kind: "free" } as const,
+      draft,
+    },
     readKeys: (reads) => (
       trips.push(reads),
       answerReads(state.versions, reads, {

@@ -26,7 +26,7 @@ const BATCH = {
   calls: [],
   timeoutMs: 1,
 } as const;
-const TERMS = { index: 1, timeMs: 1, outcomeMaxBytes: Infinity, isFull: false };
+const TERMS = { index: 1, timeMs: 1, outcomeMaxBytes: Infinity, room: { kind: "free" } as const };
 
 /** In a process of its own, so that nobody else's garbage is measured. The worst come first. */
 export function measureShapes(shapes: Shape[]): { shape: Shape; factor: number }[] {
@@ -53,12 +53,12 @@ function usedBytes(): number {
 }
 
 /** Returns the encoded size. */
-function fill(host: BatchRunner, empty: Uint8Array, shape: Shape): number {
+function fill(runner: BatchRunner, empty: Uint8Array, shape: Shape): number {
   const journal = new StateJournal(empty);
   const input = { shape, count: Math.max(30, Math.ceil(VALUES / countValues(shape, true))) };
   const calls = ["add", "finish"].map((name) => encodeTypedCall(name, input));
   for (const call of calls) {
-    const result = host.run({ ...BATCH, calls: [call], commands: TERMS });
+    const result = runner.run({ ...BATCH, calls: [call], commands: TERMS });
     assert.ok(result.kind === "ran");
     const { reply, effects } = decodeOutcome(result.results[0] ?? assert.fail());
     assert.equal(readReplyStatus(reply), "ok", String(readReplyValue(reply)));
@@ -69,12 +69,12 @@ function fill(host: BatchRunner, empty: Uint8Array, shape: Shape): number {
 
 if (import.meta.main) {
   const instance = defineShapes(defineStateMachine)();
-  const host = new BatchRunner(stateMachineCodeOf(instance) ?? assert.fail());
-  const clear = (): unknown => host.run({ ...BATCH, image: instance.save() });
+  const runner = new BatchRunner(stateMachineCodeOf(instance) ?? assert.fail());
+  const clear = (): unknown => runner.run({ ...BATCH, image: instance.save() });
   const shapes = JSON.parse(Buffer.concat(await process.stdin.toArray()).toString()) as Shape[];
   clear();
   const factors = shapes.map((shape) => {
-    const encodedBytes = fill(host, instance.save(), shape);
+    const encodedBytes = fill(runner, instance.save(), shape);
     const fullBytes = usedBytes();
     clear();
     return (fullBytes - usedBytes()) / encodedBytes;

@@ -112,8 +112,8 @@ export class CommandScope {
 
   /** Call when the handler has returned. Charges what the keys add to a full store, in the state's measure. */
   settleKeys(view: KeyView): void {
-    const { keyCosts, isFull } = this.#terms;
-    if (this.writes === null || keyCosts === undefined || !isFull) return;
+    const { keyCosts, room } = this.#terms;
+    if (this.writes === null || keyCosts === undefined || room.kind === "free") return;
     view.prefetch(this.writes.values.keys());
     const addedBytes = this.writes.addedBytes(keyCosts.keyMinBytes, (key) => view.peek(key));
     this.#transaction.chargedBytes = Math.ceil(addedBytes / keyCosts.quotaFactor);
@@ -144,9 +144,10 @@ export class CommandScope {
   }
 
   #setTimer(id: string, timer: StoredTimer, chain?: TimerChain): void {
+    // A state gets its Map of timers with the first one.
     while (this.#root.length < TIMERS_AT) this.#root.push(false);
     if (this.#root.length === TIMERS_AT) this.#root.push(new Map());
-    // Moves it to the end.
+    // Move it to the end, because the order of the Map decides between equal times.
     this.#timers?.delete(id);
     this.#timers?.set(id, timer);
     this.changedTimers.push([id, chain]);
@@ -165,7 +166,8 @@ export class CommandScope {
 
   #openWrites(): KeyWrites {
     this.#transaction.beforeRead();
-    return (this.writes ??= new KeyWrites(this.#prefixes));
+    this.writes ??= new KeyWrites(this.#prefixes);
+    return this.writes;
   }
 }
 

@@ -69,7 +69,8 @@ export class KeyReader {
       if (given === undefined) return otherwise;
       // No key is longer, so the rest of a bound cannot matter.
       const bound = byteStringOf(given).slice(0, KEY_MAX_BYTES + 1);
-      return bound < start ? start : bound > end ? end : bound;
+      if (bound < start) return start;
+      return bound > end ? end : bound;
     };
     const bounds = {
       from: clamp(from, start),
@@ -100,6 +101,7 @@ export class KeyReader {
       yield [decodeKey(pair[0]), decode(this.#batch.code, pair[0], pair[1], schema)];
       this.#transaction.beforeRead();
     }
+    // An empty range costs a trip too, so a loop over such ranges must reach the limit.
     if (isEmpty) this.#count(1, bounds.from.length);
   }
 
@@ -144,7 +146,8 @@ function decode(code: StateMachineCode, key: string, value: string, schema: unkn
 
 /** A change in place would be lost without a sign, so it must throw. */
 function freezeDeeply(root: unknown): unknown {
-  for (const pending = [root]; pending.length > 0;) {
+  const pending = [root];
+  while (pending.length > 0) {
     const value = pending.pop();
     if (typeof value !== "object" || value === null) continue;
     if (ArrayBuffer.isView(value) || Object.isFrozen(value)) continue;

@@ -38,11 +38,13 @@ interface BatchWrites {
  * have applied yet. A key that is in neither place costs a trip to Raft's thread.
  */
 export class KeyView {
+  /** How often Raft's thread has been asked. */
   tripCount = 0;
   /** While this is set, a read that would need a trip is added to it, and throws. */
   wanted: Map<string, KeyRead> | null = null;
   #readKeys: ReadKeys = () => null;
   #draft: DraftTerms | undefined;
+  /** The draft's newest write of each key, until the store has applied it. */
   readonly #inFlight = new Map<
     string,
     { readonly value: string | null; readonly by: BatchWrites }
@@ -51,6 +53,7 @@ export class KeyView {
   #sortedInFlight: string[] | null = null;
   /** Oldest first. */
   #batches: BatchWrites[] = [];
+  /** What this batch has fetched from the store: single keys, and pages by {@link idOf}. */
   readonly #values = new Map<string, string | null>();
   readonly #pages = new Map<string, Page>();
   readonly #leasedKeys = new Set<string>();
@@ -58,14 +61,13 @@ export class KeyView {
 
   beginBatch(draft: DraftTerms | undefined, readKeys: ReadKeys): void {
     if (draft === undefined || draft.barrierIndex !== this.#draft?.barrierIndex) {
+      // After a barrier, the writes of earlier drafts are in the store, or never will be.
       this.#inFlight.clear();
       this.#batches = [];
-    } else (this.#batches.at(-1) as BatchWrites).endBase = draft.nextBase;
-    while ((this.#batches[0]?.endBase ?? Infinity) <= (draft?.appliedBase ?? 0)) {
-      const applied = this.#batches.shift() as BatchWrites;
-      applied.keys.forEach(
-        (key) => this.#inFlight.get(key)?.by === applied && this.#inFlight.delete(key),
-      );
+    } else {
+      const previous = this.#batches.at(-1) as BatchWrites;
+      previous.endBase = draft.nextBase;
+      this.#forgetApplied(draft.appliedBase);
     }
     this.#batches.push({ keys: [], endBase: Infinity });
     this.#draft = draft;
@@ -75,6 +77,7 @@ export class KeyView {
     this.#forgetFetched();
   }
 
+  /** Lets the later commands of the draft read what one has written. */
   addOutcome(writes: Writes): void {
     const by = this.#batches.at(-1) as BatchWrites;
     writes.forEach((value, key) => {
@@ -95,7 +98,8 @@ export class KeyView {
     if (answer === null) return false;
     let at = 0;
     const next = (): string => {
-      const text = latin1(answer.records[at++] as Uint8Array);
+      const text = latin1(answer.records[at] as Uint8Array);
+      at += 1;
       this.#fetchedBytes += STRING_OVERHEAD_BYTES + text.length;
       return text;
     };
@@ -103,9 +107,12 @@ export class KeyView {
       const read = reads[position] as KeyRead;
       const id = idOf(read);
       this.#fetchedBytes += STRING_OVERHEAD_BYTES + id.length;
-      if (typeof read === "string") return void this.#values.set(id, count === 0 ? null : next());
-      const pairs = Array.from({ length: count }, next);
-      this.#pages.set(id, { pairs, rest: answer.rests[position] ?? null });
+      if (typeof read === "string") {
+        this.#values.set(id, count === 0 ? null : next());
+      } else {
+        const pairs = Array.from({ length: count }, next);
+        this.#pages.set(id, { pairs, rest: answer.rests[position] ?? null });
+      }
     });
     answer.leasedKeys.forEach((key) => this.#leasedKeys.add(key));
     return true;
@@ -117,6 +124,7 @@ export class KeyView {
     return value;
   }
 
+  /** Saves the trips that {@link peek} would make for each of these. */
   prefetch(keys: IteratorObject<string>): void {
     const missing = keys
       .filter((key) => !this.#inFlight.has(key) && !this.#values.has(key))
@@ -142,9 +150,13 @@ export class KeyView {
     if (this.wanted !== null) this.#discardRun();
     const isInside = (key: string | undefined): boolean =>
       key !== undefined && key >= from && key < to;
-    const first = (a: string | undefined, b: string | undefined): string | undefined =>
-      a === undefined || (b !== undefined && b < a !== isReverse) ? b : a;
-    const inFlight = (this.#sortedInFlight ??= Array.from(this.#inFlight.keys()).sort());
+    const first = (a: string | undefined, b: string | undefined): string | undefined => {
+      if (a === undefined || b === undefined) return a ?? b;
+      const isBFirst = isReverse ? b > a : b < a;
+      return isBFirst ? b : a;
+    };
+    this.#sortedInFlight ??= Array.from(this.#inFlight.keys()).sort();
+    const inFlight = this.#sortedInFlight;
     // The next one is last.
     const ownKeys = Array.from(own.keys()).filter(isInside).sort();
     if (!isReverse) ownKeys.reverse();
@@ -153,6 +165,7 @@ export class KeyView {
       const written = isInside(inFlight[at]) ? inFlight[at] : undefined;
       const key = first(first(stored.key(), written), ownKeys.at(-1));
       if (key === undefined) return;
+      // Each source that has the key moves past it, and the newest one gives the value.
       let value = key === stored.key() ? stored.take() : null;
       if (key === written) {
         value = this.peek(key);
@@ -186,6 +199,16 @@ export class KeyView {
     throw new RangeError(`the key ${quoteKey(key)} has a lease, and ${AFTER_UPGRADE}`);
   }
 
+  #forgetApplied(appliedBase: number): void {
+    while ((this.#batches[0]?.endBase ?? Infinity) <= appliedBase) {
+      const applied = this.#batches.shift() as BatchWrites;
+      for (const key of applied.keys) {
+        // A later batch may have written the key again.
+        if (this.#inFlight.get(key)?.by === applied) this.#inFlight.delete(key);
+      }
+    }
+  }
+
   #forgetFetched(): void {
     this.#values.clear();
     this.#pages.clear();
@@ -199,32 +222,46 @@ export const AFTER_UPGRADE =
 /** Reads a range of the store in pages that grow, because most handlers take only a few keys. */
 class PageCursor {
   readonly #fetch: (read: KeyRead) => Page;
-  readonly #bounds: [from: string, to: string];
-  #limit: number;
+  readonly #isReverse: boolean;
+  /** The part of the range that the current page begins. */
+  #from: string;
+  #to: string;
+  #pageKeyCount: number;
   #page: Page;
   #at = 0;
 
   constructor(fetch: (read: KeyRead) => Page, { from, to, isReverse, takenCount }: RangeBounds) {
     this.#fetch = fetch;
-    this.#bounds = [from, to];
-    this.#limit =
-      (isReverse ? -1 : 1) * Math.min(PAGE_MAX_KEYS, Math.max(PAGE_MIN_KEYS, takenCount));
-    this.#page = fetch([from, to, this.#limit]);
+    this.#isReverse = isReverse;
+    this.#from = from;
+    this.#to = to;
+    this.#pageKeyCount = Math.min(PAGE_MAX_KEYS, Math.max(PAGE_MIN_KEYS, takenCount));
+    this.#page = this.#fetchPage();
   }
 
   /** Undefined at the end. */
   key(): string | undefined {
+    // A page is empty if its trip has met only deleted keys.
     while (this.#at === this.#page.pairs.length && this.#page.rest !== null) {
-      this.#bounds[this.#limit < 0 ? 1 : 0] = this.#page.rest;
-      this.#limit = Math.sign(this.#limit) * Math.min(PAGE_MAX_KEYS, 4 * Math.abs(this.#limit));
-      this.#page = this.#fetch([this.#bounds[0], this.#bounds[1], this.#limit]);
+      if (this.#isReverse) this.#to = this.#page.rest;
+      else this.#from = this.#page.rest;
+      this.#pageKeyCount = Math.min(PAGE_MAX_KEYS, 4 * this.#pageKeyCount);
+      this.#page = this.#fetchPage();
       this.#at = 0;
     }
     return this.#page.pairs[this.#at];
   }
 
+  /** Returns the value of {@link key}, and moves past it. */
   take(): string {
-    return this.#page.pairs[(this.#at += 2) - 1] as string;
+    const value = this.#page.pairs[this.#at + 1] as string;
+    this.#at += 2;
+    return value;
+  }
+
+  #fetchPage(): Page {
+    const limit = this.#isReverse ? -this.#pageKeyCount : this.#pageKeyCount;
+    return this.#fetch([this.#from, this.#to, limit]);
   }
 }
 
@@ -235,7 +272,8 @@ function idOf(read: KeyRead): string {
 
 function countBelow(sorted: readonly string[], key: string): number {
   let low = 0;
-  for (let high = sorted.length; low < high;) {
+  let high = sorted.length;
+  while (low < high) {
     const middle = (low + high) >>> 1;
     if ((sorted[middle] as string) < key) low = middle + 1;
     else high = middle;

@@ -72,20 +72,28 @@ export interface HandlerFailure {
   readonly timerId: string | null;
 }
 
+/** Whether commands may grow the state. */
+export type Room = { readonly kind: "free" } | FullRoom;
+
+export interface FullRoom {
+  /**
+   * - `full`: a command fails if it stores more than it removes.
+   * - `overgrown`: the state has grown all the same, so objects only seemed to be removed. They no
+   *   longer make up for what a command stores.
+   * - `farOvergrown`: they do not refill the reserve either.
+   */
+  readonly kind: "full" | "overgrown" | "farOvergrown";
+  /** How much the commands with `allowWhenFull` may grow the state. */
+  readonly reserveBytes: number;
+}
+
 export interface CommandTerms {
   /** The `index` that the first command gets. */
   readonly index: number;
   readonly timeMs: number;
   readonly draft?: DraftTerms;
   readonly outcomeMaxBytes: number;
-  /** Whether a command fails if it grows the state. */
-  readonly isFull: boolean;
-  /** How much the commands with `allowWhenFull` may grow a full state. Default: 0. */
-  readonly reserveBytes?: number;
-  /** Whether the state has grown although it was full, so that objects only seemed to be removed. */
-  readonly isOvergrown?: boolean;
-  /** Removed objects do not refill the reserve either. */
-  readonly isFarOvergrown?: boolean;
+  readonly room: Room;
   /** How keys count against the state's limit. Default: not at all. */
   readonly keyCosts?: { readonly keyMinBytes: number; readonly quotaFactor: number };
   /** By position. The result of a timer that is not the next one due is empty, and must not be logged. */

@@ -20,7 +20,9 @@ export class ArrayOverlay extends ProxyOverlay<unknown[]> {
   patches(): Patch[] {
     const { base } = this;
     const splices: Patch[] = this.#start > 0 ? [[base, 0, this.#start, []]] : [];
-    let [next, items]: [number, unknown[]] = [this.#end, []];
+    // The tail's indexes of the base ascend, so whatever lies between two of them is one splice.
+    let next = this.#end;
+    let items: unknown[] = [];
     for (const slot of [...this.#tail, base.length]) {
       if (typeof slot !== "number") {
         items.push(slot.value);
@@ -69,7 +71,10 @@ export class ArrayOverlay extends ProxyOverlay<unknown[]> {
   protected write(key: string, value: unknown): void {
     const index = toIndex(key === "length" ? String(value) : key);
     if (index > this.#length) throw notDataError("a gap or an extra property in an array", key);
-    if (key === "length") return void this.#splice(index, Infinity, []);
+    if (key === "length") {
+      this.#splice(index, Infinity, []);
+      return;
+    }
     this.owner.beforeWrite(this, value);
     const slot = index < this.#length ? this.#slotAt(index) : null;
     if (typeof slot === "number") this.#replaced.set(slot, value);
@@ -135,6 +140,7 @@ export class ArrayOverlay extends ProxyOverlay<unknown[]> {
     for (const item of items) this.owner.beforeWrite(this, item);
     let removed: Slot[];
     if (start === 0 && items.length === 0 && count <= this.#keptCount) {
+      // A queue's head goes without moving any other item.
       removed = range(this.#start, this.#start + count);
       this.#start += count;
     } else {

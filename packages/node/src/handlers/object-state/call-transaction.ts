@@ -35,12 +35,14 @@ export class CallTransaction implements OverlayOwner {
   #stored: StoredObjects | undefined;
   #isClosed = false;
 
+  /** An object has one view in a call, so that `===` holds between two reads of it. */
   view(value: unknown, parent: Place | null = null, key?: unknown): unknown {
     if (typeof value !== "object" || value === null) return value;
     let overlay = this.#overlays.get(value);
     if (overlay === undefined) {
       overlay = this.#createOverlay(value, parent, key);
-      this.#overlays.set(value, overlay).set(overlay.view, overlay);
+      this.#overlays.set(value, overlay);
+      this.#overlays.set(overlay.view, overlay);
     }
     return overlay.view;
   }
@@ -54,7 +56,8 @@ export class CallTransaction implements OverlayOwner {
     if (this.isReadOnly) throw new TypeError("a query must not change the state");
     this.#changed.add(overlay);
     if (typeof stored !== "object" || stored === null) return;
-    (this.#stored ??= new StoredObjects((value) => this.#overlays.has(value))).add(stored);
+    this.#stored ??= new StoredObjects((value) => this.#overlays.has(value));
+    this.#stored.add(stored);
   }
 
   /** Call when the handler has returned. No proxy has seen the changes to dates and bytes. */
@@ -108,6 +111,7 @@ export class CallTransaction implements OverlayOwner {
     return Math.max(minBytes, addedBytes - droppedBytes);
   }
 
+  /** From here on every view throws, because a later call's state is not the one that it shows. */
   close(): void {
     this.#stored?.restore();
     this.#isClosed = true;

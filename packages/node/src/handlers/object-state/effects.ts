@@ -55,6 +55,7 @@ export function encodeEffects(
   const paths: unknown[] = [];
   const numbers = new Map<Place | null, number>();
   const numberOf = (place: Place): number => {
+    // A path refers to its parent's number, so the ancestors get theirs first.
     const unnumbered: Place[] = [];
     for (let at = place; at.parent !== null && !numbers.has(at); at = at.parent) {
       unnumbered.push(at);
@@ -79,13 +80,15 @@ export function applyEffects(
   commands: Iterable<Uint8Array>,
   options: UnflattenOptions = LEAN,
 ): void {
-  let [buffer, bufferedBytes] = [new PatchBuffer(), 0];
+  let buffer = new PatchBuffer();
+  let bufferedBytes = 0;
   for (const effects of commands) {
     applyCommand(root, effects, buffer, options);
     bufferedBytes += effects.length;
     if (bufferedBytes < BUFFERED_MAX_BYTES) continue;
     buffer.flush();
-    [buffer, bufferedBytes] = [new PatchBuffer(), 0];
+    buffer = new PatchBuffer();
+    bufferedBytes = 0;
   }
   buffer.flush();
 }

@@ -42,7 +42,8 @@ abstract class KeyedOverlay extends ProxyOverlay<LeanObject> {
 
   protected setKey(key: unknown, value: unknown): void {
     const { replaced, added } = this.#change(value);
-    (this.#keeps(key) ? replaced : added).set(key, value);
+    if (this.#keeps(key)) replaced.set(key, value);
+    else added.set(key, value);
   }
 
   protected deleteKey(key: unknown): boolean {
@@ -55,7 +56,8 @@ abstract class KeyedOverlay extends ProxyOverlay<LeanObject> {
 
   #change(stored?: unknown): KeyChanges {
     this.owner.beforeWrite(this, stored);
-    return (this.changes ??= { removed: new Set(), replaced: new Map(), added: new Map() });
+    this.changes ??= { removed: new Set(), replaced: new Map(), added: new Map() };
+    return this.changes;
   }
 
   /** Whether the base has the key, and the call has not removed it. */
@@ -64,6 +66,7 @@ abstract class KeyedOverlay extends ProxyOverlay<LeanObject> {
   }
 }
 
+/** The overlay of a plain object. */
 export class ObjectOverlay extends KeyedOverlay {
   copy(): object {
     const copy = Object.create(this.prototype) as object;
@@ -101,6 +104,7 @@ export class ObjectOverlay extends KeyedOverlay {
 
 type Methods = Record<string | symbol, unknown>;
 
+/** The overlay of a Map or a Set. Their own methods accept no proxy, so it has others. */
 export class CollectionOverlay extends KeyedOverlay {
   #methods: Methods | undefined;
   /**

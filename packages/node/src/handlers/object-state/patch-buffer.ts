@@ -21,7 +21,9 @@ const ADDED_MAX_KEYS = 1024;
  * Until {@link flush}, the targets must be read through {@link valueAt}.
  */
 export class PatchBuffer {
+  /** How often a splice has moved each long array's items. */
   readonly #moveCounts = new Map<object, number>();
+  /** The arrays that are split, so that a splice moves the items of one chunk only. */
   readonly #chunks = new Map<unknown[], unknown[][]>();
   /** The keys that come after the target's own. A small table drops its tombstones often. */
   readonly #added = new Map<Keyed, Map<unknown, unknown>>();
@@ -48,7 +50,12 @@ export class PatchBuffer {
     for (const [target, added] of this.#added) applyPatch([target, [], added]);
     for (const [array, chunks] of this.#chunks) {
       let length = 0;
-      for (const chunk of chunks) for (const item of chunk) array[length++] = item;
+      for (const chunk of chunks) {
+        for (const item of chunk) {
+          array[length] = item;
+          length += 1;
+        }
+      }
       array.length = length;
       shrinkToFit(array);
     }
@@ -58,13 +65,18 @@ export class PatchBuffer {
     const [target, removed, stored] = patch;
     let added = this.#added.get(target);
     if (added === undefined) {
+      // Only a removal from a hash table leaves a tombstone.
       if (removed?.length === 0 || (target as LeanObject).table === null) return applyPatch(patch);
-      this.#added.set(target, (added = new Map()));
+      added = new Map();
+      this.#added.set(target, added);
     }
     applyPatch([added, removed, new Map()]);
     const replaced = new Map<unknown, unknown>();
     applyPatch([target, removed, replaced]);
-    for (const [key, value] of stored) (target.has(key) ? replaced : added).set(key, value);
+    for (const [key, value] of stored) {
+      if (target.has(key)) replaced.set(key, value);
+      else added.set(key, value);
+    }
     applyPatch([target, [], replaced]);
     if (added.size < ADDED_MAX_KEYS) return;
     applyPatch([target, [], added]);
@@ -88,7 +100,9 @@ export class PatchBuffer {
       return;
     }
     const [at, offset] = locate(chunks, start);
-    const chunk = (chunks[at] ??= []);
+    chunks[at] ??= [];
+    const chunk = chunks[at];
+    // The removed items may reach into the following chunks.
     while (chunk.length < offset + count && at + 1 < chunks.length) {
       for (const item of chunks.splice(at + 1, 1).flat()) chunk.push(item);
     }
@@ -107,7 +121,8 @@ function split(items: readonly unknown[]): unknown[][] {
 
 /** The array's end counts as a place in its last chunk. */
 function locate(chunks: readonly unknown[][], index: number): [at: number, offset: number] {
-  let [at, offset] = [0, index];
+  let at = 0;
+  let offset = index;
   for (; at < chunks.length - 1; at++) {
     const { length } = chunks[at] as unknown[];
     if (offset < length) break;

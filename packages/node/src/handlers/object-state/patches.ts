@@ -7,6 +7,7 @@ export type KeyPatch = [target: Keyed, removed: unknown[] | null, stored: Keyed]
 export type ArrayPatch = [target: unknown[], start: number, removedCount: number, items: unknown[]];
 /** An overlay's contents are native, and decoded ones are lean. */
 type LeafPatch = [target: LeanObject, contents: Leaf | LeanObject];
+/** One change of one object. The length tells the kinds apart, because logs contain them as they are. */
 export type Patch = KeyPatch | ArrayPatch | LeafPatch;
 
 /** Spreading more items into one call could overflow the stack. */
@@ -18,8 +19,13 @@ export function applyPatch(patch: Patch): void {
   if (patch.length === 4) {
     spliceItems(...patch);
     shrinkToFit(patch[0]);
-  } else if (patch.length === 3) patchKeys(...patch);
-  else patch[0][0] = (patch[1] as LeanObject)[0];
+  } else if (patch.length === 3) {
+    patchKeys(...patch);
+  } else {
+    // A lean leaf holds its contents in its only slot.
+    const [target, contents] = patch;
+    target[0] = (contents as LeanObject)[0];
+  }
 }
 
 function patchKeys(...[target, removed, stored]: KeyPatch): void {

@@ -20,21 +20,27 @@ export class SlotIndex {
   of(base: LeanObject): Keyed {
     if (base.table !== null || base.size <= SEARCHES_PER_INDEX) return base;
     const index = this.#indexOf(base);
-    return ++index.searchCount <= SEARCHES_PER_INDEX ? base : (index.map ??= new Map(base));
+    index.searchCount += 1;
+    if (index.searchCount <= SEARCHES_PER_INDEX) return base;
+    index.map ??= new Map(base);
+    return index.map;
   }
 
   nativeSet(base: LeanObject): object {
     if (base.table !== null) return base.table;
     // A short Set is quick to copy, and must not displace a long one.
     if (base.size <= SEARCHES_PER_INDEX) return new Set(base.keys());
-    return (this.#indexOf(base).set ??= new Set(base.keys()));
+    const index = this.#indexOf(base);
+    index.set ??= new Set(base.keys());
+    return index.set;
   }
 
   #indexOf(base: LeanObject): Index {
     let index = this.#indexes.find((one) => one.base === base);
     if (index === undefined) {
       index = { base, searchCount: 0 };
-      if (this.#indexes.push(index) > INDEXES_MAX) this.#indexes.shift();
+      this.#indexes.push(index);
+      if (this.#indexes.length > INDEXES_MAX) this.#indexes.shift();
     }
     return index;
   }

@@ -15,7 +15,8 @@ export class StoredObjects {
   }
 
   add(stored: object): void {
-    for (const pending: unknown[] = [stored]; pending.length > 0;) {
+    const pending: unknown[] = [stored];
+    while (pending.length > 0) {
       const value = pending.pop();
       if (typeof value !== "object" || value === null) continue;
       if (this.#isView(value) || this.#contents.has(value) || dataKind(value) === null) continue;

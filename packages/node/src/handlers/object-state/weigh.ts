@@ -16,6 +16,7 @@ export function weigh(
   maxBytes: number = Infinity,
 ): number {
   let sizeBytes = 0;
+  // The loop also meets the objects that it adds, and each only once.
   const objects = new Set<object>([values]);
   for (const object of objects) {
     if (object instanceof Uint8Array) sizeBytes += object.length;
@@ -26,7 +27,10 @@ export function weigh(
       sizeBytes += VALUE_BYTES;
       if (typeof value === "string") sizeBytes += Buffer.byteLength(value);
       else if (typeof value === "bigint") sizeBytes += value.toString(16).length;
-      else if (typeof value === "object" && value !== null) objects.add(open(value) ?? values);
+      else if (typeof value === "object" && value !== null) {
+        const opened = open(value);
+        if (opened !== null) objects.add(opened);
+      }
     }
   }
   return sizeBytes;

@@ -40,5 +40,6 @@ export function findTimer(root: LeanRoot, id: string): TimerFields | undefined {
 
 /** Changes it in place, so that the effects do not repeat its input. */
 export function moveTimer(stored: StoredTimer, atMs: number, failureCount: number): void {
-  [stored[0], stored[1]] = [atMs, failureCount];
+  stored[0] = atMs;
+  stored[1] = failureCount;
 }

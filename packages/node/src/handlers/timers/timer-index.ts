@@ -28,6 +28,7 @@ const NEW_CHAIN: TimerChain = { reachedMs: -Infinity, stallCount: 0, lagMs: Infi
 
 interface Item {
   readonly atMs: number;
+  /** Of two timers with the same time, the one that was set first runs first. */
   readonly serial: number;
   readonly id: string;
   readonly chain: TimerChain | undefined;
@@ -45,7 +46,7 @@ export class TimerIndex {
   #serial = 0;
   readonly #postponedIds = new Set<string>();
 
-  /** Call when the state has changed by anything but this host's own commands. */
+  /** Call when the state has changed by anything but this draft's own commands. */
   invalidate(): void {
     this.#heap = null;
     this.#items.clear();
@@ -66,9 +67,11 @@ export class TimerIndex {
   update(root: LeanRoot, id: string, chain: TimerChain | undefined): void {
     if (this.#heap === null) return;
     const timer = findTimer(root, id);
-    if (timer === undefined) this.#items.delete(id);
-    else {
-      const item: Item = { atMs: timer.atMs, serial: this.#serial++, id, chain };
+    if (timer === undefined) {
+      this.#items.delete(id);
+    } else {
+      const item: Item = { atMs: timer.atMs, serial: this.#serial, id, chain };
+      this.#serial += 1;
       this.#items.set(id, item);
       insert(this.#heap, item);
     }
@@ -89,13 +92,14 @@ export class TimerIndex {
   list(root: LeanRoot, nowMs: number): TimerList {
     const heap = this.#heap ?? [];
     const items: Item[] = [];
-    for (
-      let top;
-      items.length < LISTED_MAX && (top = this.#first()) !== undefined;
-      removeTop(heap)
-    ) {
+    // A heap shows only its top, so the listed items are taken out, and then put back.
+    while (items.length < LISTED_MAX) {
+      const top = this.#first();
+      if (top === undefined) break;
+      // The first one is listed even if it is not due, because the leader waits for it.
       if (items.length > 0 && top.atMs > nowMs) break;
       items.push(top);
+      removeTop(heap);
     }
     for (const item of items) insert(heap, item);
     const next = items.map(({ id, atMs }) => ({ id, atMs, name: findTimer(root, id)?.name ?? "" }));
@@ -122,8 +126,11 @@ function isBefore(a: Item, b: Item): boolean {
 
 function insert(heap: Item[], item: Item): void {
   let at = heap.length;
-  for (let up; at > 0 && isBefore(item, heap[(up = (at - 1) >> 1)] as Item); at = up) {
-    heap[at] = heap[up] as Item;
+  while (at > 0) {
+    const parent = (at - 1) >> 1;
+    if (!isBefore(item, heap[parent] as Item)) break;
+    heap[at] = heap[parent] as Item;
+    at = parent;
   }
   heap[at] = item;
 }

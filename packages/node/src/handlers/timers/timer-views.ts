@@ -42,6 +42,7 @@ export class MissingCommands {
     this.#unsearchedBytes += changedBytes;
     if (this.#unsearchedBytes > (timersOf(root)?.size ?? 0)) this.#search(root);
     for (const [name, ids] of this.#idsByName) {
+      // One timer that is still set is enough to keep the name.
       while (ids.length > 0 && findTimer(root, ids.at(-1) as string)?.name !== name) {
         ids.pop();
       }
@@ -55,7 +56,7 @@ export class MissingCommands {
     this.#idsByName.clear();
     for (const [id, { name }] of entriesOf(root)) {
       if (this.#hasCommand(name)) continue;
-      if (this.#idsByName.get(name)?.push(id) === undefined) this.#idsByName.set(name, [id]);
+      this.#idsByName.getOrInsert(name, []).push(id);
     }
   }
 }

@@ -38,7 +38,8 @@ export function answerReads(
 ): KeyAnswer {
   const answer: KeyAnswer = { counts: [], rests: [], leasedKeys: [], records: [] };
   const { records } = answer;
-  const [moment, workLimit] = [{ revision, sub: Infinity }, versions.work + TRIP_MAX_WORK];
+  const moment = { revision, sub: Infinity };
+  const workLimit = versions.work + TRIP_MAX_WORK;
   let sizeBytes = 0;
   const isSpent = (): boolean => sizeBytes >= TRIP_MAX_BYTES || versions.work >= workLimit;
   const add = (version: number, hasKey = true): void => {

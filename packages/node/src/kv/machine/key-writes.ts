@@ -5,7 +5,10 @@ import { endOfRecord, RECORD_HEADER_BYTES } from "../encoding/records.ts";
 /** A null value deletes the key. */
 export type KeyWrite = readonly [key: Uint8Array, value: Uint8Array | null, ttlMs: number | null];
 
-const [DELETE, PUT, PUT_WITH_TTL] = [0, 1, 2];
+/** The kinds of an encoded write. */
+const DELETE = 0;
+const PUT = 1;
+const PUT_WITH_TTL = 2;
 const TTL_BYTES = 6;
 
 /**
@@ -25,7 +28,9 @@ export class KeyWrites {
 
   put(key: unknown, value: unknown, ttlMs: number | null): void {
     const added = this.#add(key, byteStringOf(value, "value"));
-    if (ttlMs !== null) (this.#ttls ??= new Map()).set(added, ttlMs);
+    if (ttlMs === null) return;
+    this.#ttls ??= new Map();
+    this.#ttls.set(added, ttlMs);
   }
 
   delete(key: unknown): void {
@@ -37,9 +42,9 @@ export class KeyWrites {
     const cost = (key: string, value: string | null): number =>
       value === null ? 0 : Math.max(keyMinBytes, sizeOf(key, value));
     let sizeBytes = 0;
-    this.values.forEach(
-      (value, key) => (sizeBytes += cost(key, value) - cost(key, valueBefore(key))),
-    );
+    for (const [key, value] of this.values) {
+      sizeBytes += cost(key, value) - cost(key, valueBefore(key));
+    }
     return sizeBytes;
   }
 
@@ -54,8 +59,12 @@ export class KeyWrites {
     this.values.forEach((value, key) => {
       const ttlMs = this.#ttls?.get(key);
       at = bytes.writeUInt32BE(1 + (ttlMs === undefined ? 0 : TTL_BYTES) + key.length, at);
-      if (ttlMs === undefined) at = bytes.writeUInt8(value === null ? DELETE : PUT, at);
-      else at = bytes.writeUIntBE(ttlMs, bytes.writeUInt8(PUT_WITH_TTL, at), TTL_BYTES);
+      if (ttlMs === undefined) {
+        at = bytes.writeUInt8(value === null ? DELETE : PUT, at);
+      } else {
+        at = bytes.writeUInt8(PUT_WITH_TTL, at);
+        at = bytes.writeUIntBE(ttlMs, at, TTL_BYTES);
+      }
       at += bytes.write(key, at, "latin1");
       at = bytes.writeUInt32BE(value?.length ?? 0, at);
       at += bytes.write(value ?? "", at, "latin1");
@@ -104,7 +113,8 @@ function sizeOf(key: string, value: string | null): number {
 export function decodeKeyWrites(encoded: Uint8Array): KeyWrite[] {
   const writes: KeyWrite[] = [];
   for (let at = 0; at < encoded.length;) {
-    const [kindAt, keyEnd] = [at + RECORD_HEADER_BYTES, endOfRecord(encoded, at)];
+    const kindAt = at + RECORD_HEADER_BYTES;
+    const keyEnd = endOfRecord(encoded, at);
     const kind = encoded[kindAt];
     const keyAt = kindAt + 1 + (kind === PUT_WITH_TTL ? TTL_BYTES : 0);
     at = endOfRecord(encoded, keyEnd);

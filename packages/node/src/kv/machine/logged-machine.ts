@@ -91,7 +91,8 @@ export class LoggedMachine implements StreamingApplication, QueryHandler {
    * encoding a large state succeeds the next time.
    */
   replayedImage(): Uint8Array {
-    return (this.#replayedImage ??= this.#requireReplayer().save());
+    this.#replayedImage ??= this.#requireReplayer().save();
+    return this.#replayedImage;
   }
 
   /** Whether the entry was computed from the current state, and all of its earlier parts arrived. */
@@ -163,8 +164,10 @@ export class LoggedMachine implements StreamingApplication, QueryHandler {
         : (unpackData(header.subarray(MAGIC.length)) as SavedHeader);
     const image = bytes.subarray(0, imageBytes);
     const parts = new Uint8Array(bytes.subarray(imageBytes + effectsBytes));
-    [this.#version, this.#checksum] = [version, checksum];
-    [this.#parts, this.#partsBytes] = [[parts], parts.length];
+    this.#version = version;
+    this.#checksum = checksum;
+    this.#parts = [parts];
+    this.#partsBytes = parts.length;
     if (version > 0) {
       const effects = bytes.subarray(imageBytes, imageBytes + effectsBytes);
       return this.#setJournal(new StateJournal(image, effects));

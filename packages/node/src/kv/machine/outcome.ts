@@ -23,8 +23,12 @@ export function encodeOutcome(
 ): Uint8Array {
   const replyAt = writes === null ? 0 : 1 + RECORD_HEADER_BYTES + writes.length;
   const outcome = Buffer.allocUnsafe(replyAt + RECORD_HEADER_BYTES + reply.length + effects.length);
-  if (writes !== null) writeRecord(outcome, outcome.writeUInt8(HAS_WRITES), writes);
-  outcome.set(effects, writeRecord(outcome, replyAt, reply));
+  if (writes !== null) {
+    outcome[0] = HAS_WRITES;
+    writeRecord(outcome, 1, writes);
+  }
+  const effectsAt = writeRecord(outcome, replyAt, reply);
+  outcome.set(effects, effectsAt);
   return outcome;
 }
 
@@ -34,10 +38,13 @@ export function writesKeys(outcome: Uint8Array): boolean {
 
 export function countKeyWrites(outcome: Uint8Array): number {
   if (!writesKeys(outcome)) return 0;
+  const end = endOfRecord(outcome, 1);
+  let at = 1 + RECORD_HEADER_BYTES;
   let count = 0;
-  for (let at = 1 + RECORD_HEADER_BYTES, end = endOfRecord(outcome, 1); at < end; count++) {
+  while (at < end) {
     // Each write has two records.
     at = endOfRecord(outcome, endOfRecord(outcome, at));
+    count += 1;
   }
   return count;
 }

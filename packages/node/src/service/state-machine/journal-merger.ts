@@ -1,3 +1,4 @@
+import type { Room } from "../../handlers/messages/call-batch.ts";
 import type { StateJournal } from "../../kv/machine/state-journal.ts";
 import {
   isSizeUnknown,
@@ -53,23 +54,16 @@ export class JournalMerger {
     this.#upToDateAtMs = node.clock.nowMs();
   }
 
-  /** Whether the state must not grow. */
-  get isFull(): boolean {
-    return this.#failuresInARow > 0 || this.#roomBytes <= 0;
-  }
-
-  get reserveBytes(): number {
-    return Math.floor(this.#limitBytes * RESERVE_SHARE);
-  }
-
-  /** Whether a full state has grown by more than the reserve can explain. */
-  get isOvergrown(): boolean {
-    return this.#grownBytes > 2 * this.reserveBytes;
-  }
-
-  /** Whether it has kept growing, because objects that only seem removed refill the reserve. */
-  get isFarOvergrown(): boolean {
-    return this.#grownBytes > FAR_OVERGROWN_MARGINS * this.#marginBytes(this.#smallestFullBytes);
+  get room(): Room {
+    if (!this.#isFull) return { kind: "free" };
+    const reserveBytes = Math.floor(this.#limitBytes * RESERVE_SHARE);
+    // Objects that only seem removed refill the reserve, so such a state can keep growing.
+    if (this.#grownBytes > FAR_OVERGROWN_MARGINS * this.#marginBytes(this.#smallestFullBytes)) {
+      return { kind: "farOvergrown", reserveBytes };
+    }
+    // The reserve cannot explain that much growth.
+    if (this.#grownBytes > 2 * reserveBytes) return { kind: "overgrown", reserveBytes };
+    return { kind: "full", reserveBytes };
   }
 
   /** Whether commands must wait, because their effects outpace merging, or it must first show the size. */
@@ -98,7 +92,8 @@ export class JournalMerger {
       mustMeasure || journal.effectsBytes > this.#backlogMaxBytes(journal.imageBytes) / 2;
     if (nowMs < this.#restEndsAtMs && !isUrgent && !isOld) return;
     this.#isBusy = true;
-    const [{ end }, wasFull] = [journal, this.isFull];
+    const { end } = journal;
+    const wasFull = this.#isFull;
     this.#parts.processes.merge(journal.state, (image) => {
       if (this.#isStopped) return;
       const restMs = Math.max(REST_MIN_MS, REST_FACTOR * (clock.nowMs() - nowMs));
@@ -110,7 +105,7 @@ export class JournalMerger {
         this.#upToDateAtMs = nowMs;
         // The commands that ran before the state was found full were not checked for growth.
         const sizeBytes = this.#usedBytes + (wasFull ? 0 : journal.effectsBytes);
-        this.#smallestFullBytes = this.isFull
+        this.#smallestFullBytes = this.#isFull
           ? Math.min(this.#smallestFullBytes, sizeBytes)
           : Infinity;
       }
@@ -125,6 +120,11 @@ export class JournalMerger {
     this.#isStopped = true;
     this.#pause?.cancel();
     this.#exit.stop();
+  }
+
+  /** Without a merge the size is unknown, so a failed one counts as a full state. */
+  get #isFull(): boolean {
+    return this.#failuresInARow > 0 || this.#roomBytes <= 0;
   }
 
   get #isSizeUnknown(): boolean {

@@ -52,7 +52,8 @@ export class Listings {
       };
     }
     if (typeof listing === "string") return { ...reply, isLast: true, notFound: listing };
-    const [page, isLast] = [listing[pageNumber], pageNumber >= listing.length - 1];
+    const page = listing[pageNumber];
+    const isLast = pageNumber >= listing.length - 1;
     if (!isLast) this.#keep(key, listing);
     return page === undefined ? LOST : { ...reply, page, isLast };
   }

@@ -75,7 +75,8 @@ export class WriteOrder {
   }
 
   endDraft(): void {
-    [this.#draft, this.isAwaited] = ["none", false];
+    this.#draft = "none";
+    this.isAwaited = false;
     this.#expireLeases?.();
     this.#expireLeases = null;
     this.#path.window.releaseHeld();
