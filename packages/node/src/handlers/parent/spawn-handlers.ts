@@ -9,7 +9,7 @@ const WITHOUT_VALUE =
   /^--(?:preserve-symlinks|enable-source-maps|no-warnings|no-deprecation|experimental-(?:addon-modules|import-meta-resolve|import-text|stream-iter|vm-modules))$/u;
 
 /** What the handlers' thread needs to load the module as this process does. */
-export function loaderSettings(): Omit<ProcessSettings, "path" | keyof MemoryLimits> {
+export function loaderSettings(): Omit<ProcessSettings, "module" | keyof MemoryLimits> {
   const execArgv = process.execArgv.flatMap((option, at, all) => {
     if (!WITH_VALUE.test(option)) return WITHOUT_VALUE.test(option) ? option : [];
     return option.includes("=") ? option : all.slice(at, at + 2);
@@ -20,6 +20,13 @@ export function loaderSettings(): Omit<ProcessSettings, "path" | keyof MemoryLim
     execArgv,
     nodeOptions: process.env["NODE_OPTIONS"],
   };
+}
+
+/** Whether imports keep the path of a symbolic link, instead of following it. */
+export function preservesSymlinks(): boolean {
+  const { execArgv, nodeOptions = "" } = loaderSettings();
+  const options = [...execArgv, ...nodeOptions.split(" ")];
+  return options.includes("--preserve-symlinks") || process.env["NODE_PRESERVE_SYMLINKS"] === "1";
 }
 
 /** @param name Shows in the list of processes. */
