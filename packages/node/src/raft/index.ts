@@ -35,4 +35,3 @@ export type { ExpiryResult } from "./election.ts";
 export { TRAILING_ENTRIES_MAX_BYTES } from "./install-snapshot.ts";
 export { UNAPPLIED_MAX_BYTES } from "./append-entries.ts";
 export { entrySizeBytes } from "./raft-log.ts";
-export { CORE_REVISION } from "./raft-state.ts";

@@ -4,7 +4,14 @@ import { blankBytes, type Cells, messageOf, type Row, rowsOf } from "@quorate/wi
 import type { RaftConfig, RaftCore } from "../../raft/index.ts";
 import { decodeCheckpointLog, type SavedCheckpoint } from "../../trace/checkpoint.ts";
 import { TracedCore } from "../../trace/traced-core.ts";
+import { ConcedingCore, concedesPlainElections } from "./conceding-core.ts";
 import { FLAWED_CORES } from "./flawed-core.ts";
+
+/**
+ * To demonstrate a Raft safety rule, a trace can be recorded on a core that deliberately omits the
+ * rule. `missingRule` then names the rule.
+ */
+type Checkpoint = SavedCheckpoint & { readonly missingRule?: unknown };
 
 /**
  * Replays a recorded trace on the current version of the Raft core. A trace is a list of rows, each
@@ -21,17 +28,11 @@ export class CoreReplay {
   readonly #traceCells: Cells = [];
   #randomValues: number[] = [];
 
-  /**
-   * To demonstrate a Raft safety rule, a trace can be recorded on a core that deliberately omits
-   * the rule. `checkpoint.missingRule` then names the rule, and the replay uses the same flawed
-   * core.
-   */
-  constructor(checkpoint: SavedCheckpoint & { readonly missingRule?: unknown }) {
+  constructor(checkpoint: Checkpoint) {
     const { plain, beforeFirst } = checkpoint.image;
     const { config, snapshot, voteFloor } = plain;
     this.config = config;
-    const rule = checkpoint.missingRule;
-    const Core = rule === "commit" || rule === "joint" ? FLAWED_CORES[rule] : TracedCore;
+    const Core = coreThatRecorded(checkpoint);
     this.core = new Core(
       { cells: this.#traceCells, onOutputDrained: () => undefined, beforeTick: () => undefined },
       config,
@@ -62,6 +63,11 @@ export class CoreReplay {
     applyInput(this.core, input);
     return rowsOf(this.#traceCells).slice(1);
   }
+}
+
+function coreThatRecorded({ missingRule, image }: Checkpoint): typeof TracedCore {
+  if (missingRule === "commit" || missingRule === "joint") return FLAWED_CORES[missingRule];
+  return concedesPlainElections(image) ? ConcedingCore : TracedCore;
 }
 
 /**

@@ -1,7 +1,6 @@
 import type { NodeId } from "@quorate/wire";
 import { isEffect, type Row, TRACE_VERSION } from "@quorate/wire/trace";
 import { errorText } from "@quorate/wire/text";
-import { CORE_REVISION } from "../../raft/index.ts";
 import type { SavedCheckpoint } from "../../trace/checkpoint.ts";
 import type { TraceLine } from "../../trace/node-trace.ts";
 import { CoreReplay } from "./core-replay.ts";
@@ -18,6 +17,9 @@ export interface ReplayResult {
 }
 
 const SHOWN_MAX_CHARS = 300;
+
+/** The revisions of the core whose outputs {@link CoreReplay} reproduces exactly. */
+const REPRODUCED_REVISIONS: ReadonlySet<number> = new Set([6, 7]);
 
 /**
  * Replays the traces of any number of nodes, one page (batch of rows) at a time. In a trace, each
@@ -71,7 +73,7 @@ export class TraceReplay {
 function followsOtherRules({ image: { plain } }: SavedCheckpoint): boolean {
   // The setting `lease-reads` changed elections without a revision of its own.
   const hadLeaseReads = "leaseReads" in plain.config && plain.config.leaseReads === true;
-  return plain.revision !== CORE_REVISION || hadLeaseReads;
+  return !REPRODUCED_REVISIONS.has(plain.revision) || hadLeaseReads;
 }
 
 function formatRows(rows: unknown): string {
