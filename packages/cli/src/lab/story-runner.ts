@@ -38,6 +38,11 @@ export function formatFurtherReading({ furtherReading }: Story): string {
   return `Read next: ${furtherReading}${furtherReading.includes("§") ? " (at raft.github.io)" : ""}`;
 }
 
+/** Rewrites a text for the animated view, which names configurations as the Raft paper does. */
+export function toRaftPaperNotation(text: string): string {
+  return text.replaceAll("old+new", "C_old,new").replaceAll("the new configuration", "C_new");
+}
+
 /**
  * Runs a story on a cluster, and prints the narration as text. The Raft logs, events and checked
  * facts in the narration all come from the running nodes.

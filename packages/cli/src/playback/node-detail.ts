@@ -13,6 +13,8 @@ export interface LoggedEntry extends EntryId {
    * Raft §6), `new` ends it (C_new), and `members` is any other configuration entry.
    */
   readonly kind: "command" | "noop" | "members" | "joint" | "new";
+  /** Set for a configuration that changes no member, such as the one that names the cluster's origin. */
+  readonly keepsMembers?: true;
 }
 
 export interface LogTail {
@@ -120,13 +122,30 @@ function captureLogTail(
     const [entry, previousEntry] = [core.entryAt(index), previousLog[index - previousFirstIndex]];
     if (entry === null) break;
     const { term } = entry;
-    log.push(
-      previousEntry?.term === term
-        ? previousEntry
-        : { nodeId, index, term, kind: classifyEntry(entry, log, core) },
-    );
+    if (previousEntry?.term === term) {
+      log.push(previousEntry);
+      continue;
+    }
+    const logged = { nodeId, index, term, kind: classifyEntry(entry, log, core) };
+    const isUnchanged = logged.kind === "members" && keepsMembers(entry, log, core);
+    log.push(isUnchanged ? { ...logged, keepsMembers: true } : logged);
   }
   return log.length === previousLog.length && log.at(-1) === previousLog.at(-1) ? previousLog : log;
+}
+
+function keepsMembers(entry: LogEntry, earlierEntries: LogTail["log"], core: RaftCore): boolean {
+  const previous = core.entryAt(earlierEntries.findLast(isConfiguration)?.index ?? 0);
+  const membersOf = ({ voters, learners, staging }: Configuration): string =>
+    JSON.stringify([voters, learners, staging]);
+  const before =
+    previous === null
+      ? core.image().plain.snapshot.configuration
+      : decodeConfiguration(previous.data);
+  return membersOf(before) === membersOf(decodeConfiguration(entry.data));
+}
+
+function isConfiguration({ kind }: LoggedEntry): boolean {
+  return kind !== "command" && kind !== "noop";
 }
 
 function classifyEntry(
@@ -136,9 +155,7 @@ function classifyEntry(
 ): LoggedEntry["kind"] {
   if (entry.kind !== "configuration") return entry.kind;
   if (decodeConfiguration(entry.data).votersOutgoing.length > 0) return "joint";
-  const previousConfigurationEntry = earlierEntries.findLast(
-    ({ kind }) => kind !== "command" && kind !== "noop",
-  );
+  const previousConfigurationEntry = earlierEntries.findLast(isConfiguration);
   if (previousConfigurationEntry !== undefined) {
     return previousConfigurationEntry.kind === "joint" ? "new" : "members";
   }

@@ -175,7 +175,54 @@ test("log grid: entries that differ from the leader's are marked as conflicts on
 
 test("dashboard log view: a client's write stays visible even if later internal entries would fill the screen", () => {
   const log = [...START, ...Array.from({ length: 35 }, () => ({ term: 7 }))];
-  assert.match(rowOf(animatedScene([withLog(log, 39)]), "n1"), /6 x=1✓│…│7/u);
+  assert.match(rowOf(animatedScene([withLog(log, 39)]), "n1"), /6 x=1✓ │… ┃/u);
+});
+
+test("log grid: bookkeeping is folded, and a fold hides no log's end, commit index or conflict", () => {
+  const own = { term: 1 };
+  const log = [{ term: 1, kind: "noop" } as const, own, own, { term: 1, commandText: "x=1" }];
+  const scene = animatedScene([
+    { ...withLog([...log, own, own, own, { term: 2 }], 6), role: "leader", term: 2 },
+    withLog([...log, own], 4),
+    withLog([...log, own, own, own, own], 6),
+  ]);
+  const [indexes, ...rows] = draw(scene, LARGE).filter((line) => /index|no-op/u.test(line));
+  assert.match(indexes ?? "", /1 +… +4 +5 6 … +8 /u);
+  assert.deepEqual(
+    rows.map((row) => /│ 1 no-op.*[│┃](?= +│$)/u.exec(row)?.[0]),
+    [
+      "│ 1 no-op │…│ 1 x=1✓ │…│…┃…│ 2 │",
+      "│ 1 no-op │…│ 1 x=1✓ ┃…│",
+      "│ 1 no-op │…│ 1 x=1✓ │…│…┃…│ 1!│",
+    ],
+  );
+});
+
+test("a split vote draws every vote, also that of a follower for itself", () => {
+  const candidate = (...from: string[]): Partial<SceneNode> => ({
+    ...withLog([], 0, { tally: { counted: "votes", count: from.length, needed: 3 } }),
+    role: "candidate",
+    votes: { from, needed: 3 },
+  });
+  const voter = (votedFor: string): Partial<SceneNode> => ({ ...withLog([], 0), votedFor });
+  const scene = animatedScene([candidate("n1", "n3"), voter("n2"), voter("n1"), voter("n2")]);
+  const screen = sceneLines(
+    { scene, sentence: "", needsLogs: false },
+    { ...SMALL, rows: 18 },
+    PAINT,
+  );
+  for (const text of ["■■□ n1 n3, needs 3", "voted for self", "voted for n1", "voted for n2"]) {
+    assert.ok(screen.join().includes(text), text);
+  }
+});
+
+test("a story's header keeps the step and the pause mark beside two leaders", () => {
+  const scene = animatedScene([
+    { role: "deposedLeader", term: 1 },
+    { role: "leader", term: 2 },
+  ]);
+  const header = sceneHeader(scene, { name: "split-brain", right: "■ step 10/30 8x" }, 80, PAINT);
+  assert.match(header, /TWO LEADERS.*leader n2.*■ step 10\/30 8x/u);
 });
 
 test("log grid: only an applied write has a check mark", () => {

@@ -7,6 +7,7 @@ export function assertWellEdited({ steps }: Film): void {
   for (const [at, sentence] of sentences.entries()) {
     if (sentence === "") assert.notEqual(steps[at]?.caption, steps[at - 1]?.caption);
     else assert.notEqual(sentence, sentences[at - 1]);
+    assert.doesNotMatch(steps[at]?.caption.texts.at(-1) ?? "", /:$/u);
     assert.doesNotMatch(sentence, /each heartbeat|No leader sends heartbeats/u);
     const { rule = "", reply = "" } = Object.fromEntries(steps[at]?.exchange?.rows ?? []);
     if (/=(?:true|false)/u.test(reply)) {

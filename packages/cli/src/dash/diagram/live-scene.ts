@@ -204,6 +204,7 @@ export function sceneSides(
       cuts,
     ) >= 0;
   return sides
+    .map((side) => ids.filter((id) => side.includes(id)))
     .toSorted((left, right) => ids.indexOf(left[0] ?? "") - ids.indexOf(right[0] ?? ""))
     .map((nodes) => ({ nodes, hasQuorum: hasQuorum(nodes) }));
 }

@@ -2,10 +2,15 @@
  * Facts derived from a scene (the model of one frame). The header, the diagram and the log grid
  * share them, so that they agree.
  */
-import type { Scene, SceneNode } from "./scene.ts";
+import type { Scene, SceneEntry, SceneNode } from "./scene.ts";
 
 export function isAvailable({ role }: SceneNode): boolean {
   return role !== "killed" && role !== "down" && role !== "paused" && role !== "unknown";
+}
+
+/** Whether the entry is Quorate's own and no part of Raft, such as a session's keep-alive. */
+export function isBookkeepingEntry({ commandText, kind }: SceneEntry): boolean {
+  return commandText === null && kind === undefined;
 }
 
 /** The nodes that act as leaders, the one with the highest term first. */

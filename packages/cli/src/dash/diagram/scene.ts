@@ -102,7 +102,7 @@ export interface Tally extends QuorumCount {
    * What is counted: a candidate's votes, the replicas of an entry that a leader knows of, or the
    * confirmations of its leadership for a read.
    */
-  readonly counted: "votes" | "copies" | "confirmations";
+  readonly counted: "votes" | "pre-votes" | "copies" | "confirmations";
   /** The entry whose copies are counted. */
   readonly index?: number;
   /** Only in a joint configuration: the count in C_new. */

@@ -9,11 +9,12 @@ import type { Span } from "./spans.ts";
 
 export const SINGULAR_NOUNS = {
   votes: "vote",
+  "pre-votes": "pre-vote",
   copies: "copy",
   confirmations: "confirmation",
 } as const;
 
-function progressSquares({ count, needed }: QuorumCount): Span[] {
+export function progressSquares({ count, needed }: QuorumCount): Span[] {
   return [
     ["■".repeat(count), "good"],
     ["□".repeat(Math.max(0, needed - count)), "dim"],
@@ -26,21 +27,31 @@ function majorityText({ count, needed }: QuorumCount): string {
 
 /**
  * The wordings of one node's progress towards a majority, longest first. During a joint
- * configuration, `joint` lists the old and new voters.
+ * configuration, `joint` lists the old and new voters. `supporters` are the nodes that voted for a
+ * candidate, if all are known.
  */
-export function tallyVariants(tally: Tally, joint: Scene["jointConfig"] = null): Span[][] {
+export function tallyVariants(
+  tally: Tally,
+  joint: Scene["jointConfig"] = null,
+  supporters: readonly string[] = [],
+): Span[][] {
   const { count, counted, inNewConfig, index } = tally;
   const subject =
     counted === "confirmations" ? " for a read" : index === undefined ? "" : ` of entry ${index}`;
   if (inNewConfig === undefined) {
     const countText = ` ${count} ${count === 1 ? SINGULAR_NOUNS[counted] : counted}`;
+    const names = supporters.join(" ");
+    const ifNamed = (text: string): string[] => (names === "" ? [] : [text]);
     // The wordings for a log entry say "knows of" or "known", because the leader counts only
     // acknowledged copies. The diagram may already show the entry on more nodes.
     const texts =
       index === undefined
         ? [
+            ...ifNamed(`${countText} (${names})${majorityText(tally)}`),
+            ...ifNamed(` ${names}${majorityText(tally)}`),
             countText + subject + majorityText(tally),
             countText + majorityText(tally),
+            ...ifNamed(` from ${names}`),
             countText,
             "",
           ]

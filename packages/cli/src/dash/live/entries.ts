@@ -9,7 +9,7 @@ import type { Activity, LiveEvent } from "./activity.ts";
  * contents up.
  */
 function toSceneEntry(
-  { nodeId, index, term, kind }: LoggedEntry,
+  { nodeId, index, term, kind, keepsMembers }: LoggedEntry,
   { entryAt }: Activity,
   commitIndex = 0,
   lastApplied = 0,
@@ -26,7 +26,7 @@ function toSceneEntry(
   return {
     index,
     term,
-    kind,
+    ...(keepsMembers === true ? {} : { kind }),
     commandText: null,
     stage: entryState.isCommitted ? "committed" : "stored",
   };

@@ -21,7 +21,8 @@ import {
 export function tallyOf(latestEvent: LiveEvent, context: LiveContext): Tally | null {
   const { nodeId, after, detail, configuration } = latestEvent;
   if (after.votes !== null) {
-    return { counted: "votes", ...countVoters(configuration, after.votes.from) };
+    const counted = after.role === "preCandidate" ? "pre-votes" : "votes";
+    return { counted, ...countVoters(configuration, after.votes.from) };
   }
   if (after.role !== "leader" || detail === undefined) return null;
   const confirmedBy = readIndexConfirmers(detail, context);
@@ -68,7 +69,11 @@ function lastMajorityTally(
     }
     const committed = entriesCommittedIn(event);
     if (userVisibleEntries(committed, context).length > 0) {
-      return replicasTally(latestEvent, after.commitIndex);
+      // Inherited entries are committed by the copies of the leader's first own entry (Raft §5.4.2).
+      const ownEntry = detail?.log.find(
+        ({ index, term }) => term === after.term && index <= detail.commitIndex,
+      );
+      return replicasTally(latestEvent, Math.max(after.commitIndex, ownEntry?.index ?? 0));
     }
     const earlierConfirmers = readIndexConfirmers(detailBefore, context);
     if (fact.kind === "receive" && earlierConfirmers !== null && detail?.readRound === null) {

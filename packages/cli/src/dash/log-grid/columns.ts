@@ -1,5 +1,7 @@
 /* Chooses which log indexes fit into the grid that shows all nodes' logs, one row per node. */
 import { toTerminalCells } from "../diagram/canvas.ts";
+import { isBookkeepingEntry } from "../diagram/scene-facts.ts";
+import type { SceneEntry } from "../diagram/scene.ts";
 import {
   type Cell,
   type Detail,
@@ -15,6 +17,8 @@ export interface Column {
   readonly to: number;
   /** Whether the column stands for omitted entries, and is drawn as "…". */
   readonly isFolded: boolean;
+  /** Whether a folded column is headed by `to`, instead of "…". */
+  readonly showsLastIndex?: boolean;
   /** The width in terminal characters, excluding the column's borders. */
   readonly width: number;
   /**
@@ -65,43 +69,91 @@ export function latestColumns(
 }
 
 /**
- * Returns a column for every log entry, if they all fit in `width`. Otherwise leaves out entries on
- * which all logs agree, starting with internal entries such as no-ops.
+ * Returns a column for every log entry, with each run of bookkeeping folded into "…". If they do not
+ * fit in `width`, leaves out entries on which all logs agree, starting with no-ops.
  */
 export function mostRelevantColumns(logs: readonly GridLog[], width: number): Column[] {
-  const ranked = rankIndexes(logs, width);
+  const ranked = rankIndexes(logs, width).filter(
+    (index) => !isFolded(logs, index) || endsFold(logs, index),
+  );
   const lowestSnapshotIndex = Math.min(
     ...logs.map(({ snapshotIndex }) => snapshotIndex).filter((index) => index > 0),
   );
   const buildColumn = (index: number, style: Style): Column => {
+    if (isFolded(logs, index)) return markedFold(logs, index, index);
     const column = columnAt(logs, index, index, style);
     const hasSnapshotLabel = index === lowestSnapshotIndex && width >= TEXT_LABELS_MIN_WIDTH;
     return hasSnapshotLabel
       ? { ...column, width: Math.max(column.width, SNAPSHOT_LABEL_WIDTH) }
       : column;
   };
-  for (const detail of ["all", "commands"] as const) {
-    const allColumns = ranked.map((index) => buildColumn(index, { detail, isPadded: true }));
-    if (widthWithEllipses(allColumns) <= width) return withEllipsisColumns(logs, allColumns);
-  }
+  const allColumns = ranked.map((index) => buildColumn(index, { detail: "all", isPadded: true }));
+  if (widthWithEllipses(allColumns) <= width) return withFolds(logs, allColumns);
   const chosen: Column[] = [];
-  for (const index of ranked) {
-    // If an entry's command does not fit, the cell could show just the term. But the entry would
-    // then look like an internal one, such as a no-op. So drop the command only if the entry must
-    // be shown: it is a log's last entry, or it conflicts with the leader's log.
-    const details: Detail[] = logs.some((log) => isLastOrConflicting(log, index))
-      ? ["commands", "terms"]
-      : ["commands"];
+  const addFirstThatFits = (index: number, details: readonly Detail[]): void => {
     const fitting = details
       .map((detail) => buildColumn(index, { detail, isPadded: false }))
       .find((column) => widthWithEllipses([...chosen, column]) <= width);
     if (fitting !== undefined) chosen.push(fitting);
+  };
+  // A box with only a term does not say what it holds. So an entry goes without its label only if
+  // it must be shown: a mark follows it, or it conflicts with the leader's log.
+  const isOptional = (index: number): boolean =>
+    !endsFold(logs, index) &&
+    logs.every((log) => {
+      const entry = log.entryAt(index);
+      return entry === null || (isInternal(entry) && !isConflict(log, entry));
+    });
+  for (const index of ranked.filter((one) => !isOptional(one))) {
+    const isRequired = logs.some((log) => isLastOrConflicting(log, index));
+    addFirstThatFits(index, isRequired ? ["commands", "terms"] : ["commands"]);
   }
   for (const [at, { to }] of chosen.entries()) {
     const detailedColumn = buildColumn(to, { detail: "all", isPadded: false });
     if (widthWithEllipses(chosen.with(at, detailedColumn)) <= width) chosen[at] = detailedColumn;
   }
-  return withEllipsisColumns(logs, chosen);
+  for (const index of ranked.filter(isOptional)) addFirstThatFits(index, ["all"]);
+  return withFolds(logs, chosen);
+}
+
+function isInternal({ kind }: SceneEntry): boolean {
+  return kind === "noop" || kind === "members";
+}
+
+/** Whether the logs that have this index all hold the same bookkeeping there. */
+function isFolded(logs: readonly GridLog[], index: number): boolean {
+  if (logs.some(({ snapshotIndex }) => snapshotIndex === index)) return false;
+  const held = logs.flatMap((log) => {
+    const entry = index > log.snapshotIndex ? log.entryAt(index) : null;
+    return entry === null ? [] : [{ log, entry }];
+  });
+  return (
+    new Set(held.map(({ entry }) => entry.term)).size === 1 &&
+    held.every(({ log, entry }) => isBookkeepingEntry(entry) && !isConflict(log, entry))
+  );
+}
+
+/** A fold ends at each mark, so that it hides neither a log's length nor what is committed or sent next. */
+function endsFold(logs: readonly GridLog[], index: number): boolean {
+  return logs.some(
+    ({ lastIndex, commitIndex, nextIndex }) =>
+      index === lastIndex || index === commitIndex || index + 1 === nextIndex,
+  );
+}
+
+/** A fold that ends at a mark. Its heading is its last index, which the narration may name. */
+function markedFold(logs: readonly GridLog[], from: number, to: number): Column {
+  return { ...ellipsisColumn(logs, from, to), width: String(to).length, showsLastIndex: true };
+}
+
+/** Like {@link withEllipsisColumns}, but a fold takes in the entries that are left out before it. */
+function withFolds(logs: readonly GridLog[], columns: readonly Column[]): Column[] {
+  const extended = columns
+    .toSorted((a, b) => a.from - b.from)
+    .map((column, at, sorted) =>
+      column.isFolded ? markedFold(logs, (sorted[at - 1]?.to ?? 0) + 1, column.to) : column,
+    );
+  return withEllipsisColumns(logs, extended);
 }
 
 function isLastOrConflicting(log: GridLog, index: number): boolean {
@@ -167,10 +219,8 @@ export function columnAt(logs: readonly GridLog[], from: number, to: number, sty
 
 function widthWithEllipses(columns: readonly Column[]): number {
   const ends = new Set([0, ...columns.map(({ to }) => to)]);
-  return (
-    gridWidth(columns) +
-    ELLIPSIS_COLUMN_WIDTH * columns.filter(({ from }) => !ends.has(from - 1)).length
-  );
+  const gaps = columns.filter((column) => !column.isFolded && !ends.has(column.from - 1));
+  return gridWidth(columns) + ELLIPSIS_COLUMN_WIDTH * gaps.length;
 }
 
 /** Sorts the columns, and adds a "…" column for each run of indexes that is left out. */

@@ -110,7 +110,9 @@ function rightBorder({ x, width }: PlacedColumn): number {
  */
 function drawIndexes(canvas: Canvas, columns: readonly PlacedColumn[], end: number): void {
   let firstFreeX = 0;
-  for (const { from, to, x, width, isFolded } of columns) {
+  for (const column of columns) {
+    const { from, to, x, width } = column;
+    const isFolded = column.isFolded && column.showsLastIndex !== true;
     const fits = String(to).length <= width;
     const text = fits ? String(to) : `╷${to}`;
     const start = x + (text.length + 2 <= width ? 2 : 1);

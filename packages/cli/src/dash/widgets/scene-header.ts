@@ -30,7 +30,8 @@ export function clusterStateParts(scene: Scene): HeaderPart[] {
 
 /**
  * The first header line: `name` and the cluster's state on the left, and the text `right` at the
- * right edge. Parts are dropped until the line fits.
+ * right edge. Parts are dropped until the line fits. `right` goes last, because only it tells where
+ * a story stands, while the diagram repeats the state.
  */
 export function sceneHeader(
   scene: Scene,
@@ -40,11 +41,12 @@ export function sceneHeader(
 ): string {
   const state = clusterStateParts(scene);
   const stateWithName: HeaderPart[] = [{ text: name, tone: "bold" }, ...state];
-  const shorterVariants = state.map(
-    (_, dropCount) => [state.slice(0, state.length - dropCount), ""] as const,
-  );
+  const shorterStates = state.map((_, dropCount) => state.slice(0, state.length - dropCount));
   return firstThatFits(
-    [[stateWithName, right], [state, right], ...shorterVariants],
+    [
+      ...[stateWithName, ...shorterStates].map((parts) => [parts, right] as const),
+      ...shorterStates.map((parts) => [parts, ""] as const),
+    ],
     columns,
     paint,
   );

@@ -181,7 +181,12 @@ function safeRunsCaption({ isRecovered }: RecordingOptions, hasUnsafeRun: boolea
 
 function paginate(text: string): string[] {
   const pages: string[] = [];
-  for (const clause of text.split(/(?<=[.:]) /u)) {
+  const clauses = text
+    .split(/(?<=\.) /u)
+    .flatMap((sentence) =>
+      sentence.length <= CAPTION_MAX_LENGTH ? [sentence] : sentence.split(/(?<=:) /u),
+    );
+  for (const clause of clauses) {
     const extendedPage = `${pages.at(-1)} ${clause}`;
     if (pages.length > 0 && extendedPage.length <= CAPTION_MAX_LENGTH) {
       pages[pages.length - 1] = extendedPage;

@@ -3,7 +3,13 @@ import type { AimedFault, NodeId } from "@quorate/wire";
 
 import type { ClusterSetup, Daemons } from "../daemons.ts";
 import type { NodeLogView } from "../log-picture.ts";
-import { formatFurtherReading, type Simulation, StoryRunner, type Story } from "../story-runner.ts";
+import {
+  formatFurtherReading,
+  type Simulation,
+  StoryRunner,
+  type Story,
+  toRaftPaperNotation,
+} from "../story-runner.ts";
 import type { CaptionOptions, FilmEditor } from "./film-editor.ts";
 import { addSimulation } from "./simulated-film.ts";
 import type { ShownReply } from "./story-recording.ts";
@@ -156,7 +162,7 @@ export class RecordingStoryRunner extends StoryRunner {
   }
 
   protected override async conclude(story: Story): Promise<void> {
-    await this.caption(story.rule, { title: "The rule" });
+    await this.caption(toRaftPaperNotation(story.rule), { title: "The rule" });
     const violations = this.#animation.showProperties();
     this.check(`the five properties hold (${violations.join("; ")})`, violations.length === 0);
     if (!this.isSlow) {

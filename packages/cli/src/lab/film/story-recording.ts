@@ -345,9 +345,7 @@ export class StoryRecording {
  */
 function withNewSentence(clip: Clip, lastFrame: LiveFrame, told: Set<string>): Clip[] {
   const isNews = lastFrame.isIdle !== true && !told.has(lastFrame.sentence);
-  const sentence = isNews
-    ? lastFrame.sentence
-    : describeWave(clip.events, lastFrame.scene.messages);
+  const sentence = isNews ? lastFrame.sentence : describeWave(clip.events, lastFrame.scene);
   if (sentence === null || told.has(sentence)) return [];
   told.add(sentence);
   return [{ ...clip, frameAt: (fraction) => ({ ...clip.frameAt(fraction), sentence }) }];

@@ -1,6 +1,7 @@
 import { entriesBetween } from "../../dash/live/entries.ts";
 import { firstThatFits, subjectAndVerb } from "../../dash/live/narration/narration.ts";
-import type { SceneMessage } from "../../dash/diagram/scene.ts";
+import { isBookkeepingEntry } from "../../dash/diagram/scene-facts.ts";
+import type { Scene } from "../../dash/diagram/scene.ts";
 import { formatList } from "../../output/format-list.ts";
 import { entriesText } from "../../playback/message-wording.ts";
 import { isMessageEvent, type MessageFact, type TraceEvent } from "../../playback/trace-event.ts";
@@ -11,15 +12,13 @@ type Wording = (followers: readonly string[]) => string;
 /**
  * Says what a wave's messages carry. The live view keeps one sentence over several waves, as they
  * pass too quickly there. In a story, each wave is a step. Null if no drawn message has a wording.
+ * A message about bookkeeping has none, because the logs fold those entries.
  */
-export function describeWave(
-  events: readonly TraceEvent[],
-  drawn: readonly SceneMessage[],
-): string | null {
+export function describeWave(events: readonly TraceEvent[], scene: Scene): string | null {
   const sends = events.filter(isMessageEvent).filter(({ fact }) => fact.kind === "send");
-  const parts = drawn.flatMap(({ from, to, verdict }) => {
+  const parts = scene.messages.flatMap(({ from, to, verdict }) => {
     const send = sends.findLast(({ nodeId, fact }) => nodeId === from && fact.peer === to);
-    const wording = send === undefined ? null : wordingOf(send);
+    const wording = send === undefined || isAboutBookkeeping(send, scene) ? null : wordingOf(send);
     if (send === undefined || wording === null) return [];
     const follower = send.fact.message.type.endsWith("Reply") ? send.nodeId : send.fact.peer;
     const loss = verdict === "lost" ? ", but the message is lost" : "";
@@ -32,6 +31,28 @@ export function describeWave(
   return firstThatFits(
     ...clauses.map((_, omitted) => `${clauses.slice(0, clauses.length - omitted).join("; ")}.`),
   );
+}
+
+/** Whether the message carries, acknowledges or commits entries, and all of them are bookkeeping. */
+function isAboutBookkeeping(send: TraceEvent<MessageFact>, { nodes }: Scene): boolean {
+  const [afterIndex, lastIndex] = subjectOf(send);
+  const log = nodes.find(({ id }) => id === send.nodeId)?.internals?.log ?? [];
+  const entries = log.filter(({ index }) => afterIndex < index && index <= lastIndex);
+  return entries.length > 0 && entries.every(isBookkeepingEntry);
+}
+
+function subjectOf({
+  fact: { message },
+  previousMessage,
+}: TraceEvent<MessageFact>): [afterIndex: number, lastIndex: number] {
+  if (message.type === "AppendEntriesReply" && message.success) {
+    return [message.prevLogIndex, message.matchIndex];
+  }
+  if (message.type !== "AppendEntries") return [0, 0];
+  if (message.lastIndex > message.prevLogIndex) return [message.prevLogIndex, message.lastIndex];
+  return previousMessage?.type === message.type
+    ? [previousMessage.leaderCommit, message.leaderCommit]
+    : [0, 0];
 }
 
 function wordingOf(send: TraceEvent<MessageFact>): Wording | null {
@@ -53,6 +74,10 @@ function wordingOf(send: TraceEvent<MessageFact>): Wording | null {
     const check =
       prevLogIndex === 0 ? "" : `, which also compares the logs at entry ${prevLogIndex}`;
     return (ids) => `${nodeId} sends ${formatList(ids)} a heartbeat${check}`;
+  }
+  if (message.type === "ReadIndexReply" && message.readIndex !== null) {
+    const { readIndex } = message;
+    return () => `${nodeId} tells ${peer} that the log is committed up to entry ${readIndex}`;
   }
   if (message.type !== "AppendEntriesReply") return null;
   if (!message.success) {

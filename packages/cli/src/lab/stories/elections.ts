@@ -55,7 +55,7 @@ export const splitVote: Story = {
     for (const id of ["n3", "n4"]) await lab.quoteNodeEvent(id, "voteRefused", "had voted");
     await lab.refresh();
     lab.check(
-      "the vote is split 2 to 2: term 1 has no leader, and all logs are still empty",
+      "the vote is split 2 to 2: all four nodes have voted, so term 1 has no leader",
       lab.nodes.map(({ votedFor }) => votedFor).join(" ") === "n1 n2 n1 n2" &&
         formatLeaderIds(lab.nodes) === "",
     );
@@ -65,7 +65,7 @@ export const splitVote: Story = {
       "Neither candidate can win, and without a leader the cluster accepts no writes. Each node now waits for a random election timeout. The first to time out usually campaigns alone, in a new term.",
     );
     await lab.caption(
-      "Nobody can win term 1, so the nodes wait for their timers again. Timeouts are random, so one node is usually well ahead. Here we let n3 be first: in term 2, every node has a new vote.",
+      "Nobody can win term 1. n1 and n2 stay candidates, and all four wait for their timers. Timeouts are random, so one node is usually well ahead. Here we let n3 be first: in term 2, every node has a new vote.",
     );
     await (lab.isBasicRaft ? lab.campaign("n3") : lab.letCampaign(...lab.daemons.ids));
     await lab.until("a leader is elected", () =>

@@ -1,7 +1,7 @@
 import type { LogIndex } from "@quorate/wire";
 import type { QuorateClient } from "@quorate/client/lib";
 
-import type { StoryRunner, Story } from "../story-runner.ts";
+import { type StoryRunner, type Story, toRaftPaperNotation } from "../story-runner.ts";
 import {
   createAddMemberChange,
   formatLeaderIds,
@@ -46,7 +46,7 @@ async function prepareChange(lab: StoryRunner): Promise<PreparedChange> {
     `n4 has joined as a learner, a member without a vote (entry ${lab.node("n1").lastLogIndex}). It will replace n3, changing the voters from {${OLD_VOTERS}} to {${NEW_VOTERS}}. This takes two entries. The first is the joint configuration, "old+new", in which elections and commits need a majority of both sets. The second is the new configuration alone.`,
   );
   await lab.caption(
-    `n4 has joined without a vote, to replace n3. The voters change from C_old {${OLD_VOTERS}} to C_new {${NEW_VOTERS}} in two entries: first C_old,new, under which a decision needs a majority of both, and then C_new.`,
+    `n4 has joined as a learner, to replace n3. The voters change from C_old {${OLD_VOTERS}} to C_new {${NEW_VOTERS}} in two entries: first C_old,new, under which a decision needs a majority of both, and then C_new.`,
   );
   const change = {
     kind: "replace",
@@ -202,11 +202,6 @@ const CRASH_POINTS: readonly CrashPoint[] = [
     },
   },
 ];
-
-/** Rewrites a text for the animated view, which names configurations as the Raft paper does. */
-function toRaftPaperNotation(text: string): string {
-  return text.replaceAll("old+new", "C_old,new").replaceAll("the new configuration", "C_new");
-}
 
 export const CHANGE_CRASH_STORIES: readonly Story[] = CRASH_POINTS.map((crash, crashIndex) => ({
   name: `change-crash-${crashIndex + 1}`,

@@ -100,7 +100,7 @@ const CRASH_SCENARIOS: readonly CrashScenario[] = [
         `The client sends x=2. All nodes store it as entry ${index}, but n1 crashes before their acknowledgements arrive.`,
       );
       lab.check(
-        "no node has committed it",
+        "no node has committed x=2",
         lab.logViews.every(({ commitIndex }) => commitIndex < index),
       );
     },
@@ -235,7 +235,7 @@ async function play(lab: StoryRunner, crash: CrashScenario): Promise<void> {
     `n2 times out, and asks for votes. Its log ${crash.entrySurvives ? "has" : "lacks"} x=2, and no running node has a newer one. The client is still waiting.`,
     {
       captionAfterElection: crash.entrySurvives
-        ? "n2 keeps x=2, and commits an empty entry of its own term (a no-op), which covers all before it. The client retries x=2. The nodes know its serial number, and skip the second copy."
+        ? "n2 keeps x=2, and commits an empty entry of its own term (a no-op), which covers all before it. The client retries x=2. The nodes know its sequence number, and skip the second copy."
         : "n2 begins its term with an empty entry (a no-op). The client retries x=2 at n2, and this time it is committed.",
     },
   );

@@ -134,7 +134,7 @@ async function restartOldMembers(lab: StoryRunner, lostWriteClient: QuorateClien
     "n2 and n3 are repaired after all, and start with their old data. They are a majority of the old voters, so they could elect a leader. But they dial n1, whose lineage names theirs as replaced.",
   );
   await lab.caption(
-    "n2 and n3 are repaired after all, and could elect a leader of their own. But as they start, n1 tells them that their lineage was replaced, and they stop at once.",
+    "n2 and n3 are repaired after all, and could elect a leader of their own. But as they start, n1 tells them that their lineage was replaced. They stop at once, so their rows do not change.",
   );
   for (const id of ["n2", "n3"]) {
     daemons.start(id);
@@ -161,9 +161,11 @@ async function addReplacementNodes(lab: StoryRunner): Promise<void> {
   const client = lab.client("n1");
   for (const id of ["n4", "n5"]) {
     const expectedVoters = `${votersSeenBy(lab, "n1")} ${id}`;
-    await lab.caption(
-      `One node tolerates no failure, so the cluster grows again. ${id} joins with an empty disk, catches up, and gets a vote.`,
-    );
+    const reason =
+      id === "n4"
+        ? "One node tolerates no failure, so the cluster grows again."
+        : "Two nodes tolerate no failure either.";
+    await lab.caption(`${reason} ${id} joins with an empty disk, catches up, and gets a vote.`);
     await client.changeMembers(createAddMemberChange(lab, id, false));
     await untilVoters(lab, "n1", expectedVoters);
   }

@@ -80,7 +80,7 @@ export const naiveChange: Story = {
     for (const id of ["n4", "n5"]) {
       const expectedVoters = `${votersSeenBy(lab, "n1")} ${id}`;
       await lab.caption(
-        `Real nodes always use joint consensus. ${id} joins in three entries: one adds it without a vote, so that it can catch up. Then come C_old,new and C_new.`,
+        `Real nodes always use joint consensus. ${id} joins in three entries: one (config) adds it as a learner, without a vote, so that it can catch up. Then come C_old,new and C_new.`,
       );
       await client.changeMembers(createAddMemberChange(lab, id, false));
       await untilVoters(lab, "n1", expectedVoters);
@@ -90,7 +90,7 @@ export const naiveChange: Story = {
     );
     await lab.showLogs();
     lab.check(
-      "each new voter was added through an old+new entry",
+      "each new voter was added through a joint configuration",
       lab.node("n1").entries.filter(({ kind }) => kind === "joint").length === 2,
     );
   },
@@ -108,7 +108,7 @@ export const learner: Story = {
       "n4 joins as a learner: a member without a vote. We block replication to it for now, so it still shows as new. Then n3 crashes, and a client writes x=2.",
     );
     await lab.caption(
-      "n4 joins as a learner: a member without a vote. We keep all entries from it for now, as if it needed a long time to catch up.",
+      "n4 joins as a learner: a member without a vote. We let no entry reach it for now, as if it needed a long time to catch up.",
     );
     const unblockReplication = await lab.gate("n1", { message: "AppendEntries", peer: "n4" });
     await client.changeMembers(createAddMemberChange(lab, "n4", true));
@@ -130,7 +130,7 @@ export const learner: Story = {
     await unblockReplication();
     await lab.untilCaughtUp("n1");
     await lab.caption(
-      "Only now do we give n4 a vote. That takes three entries: the request, C_old,new and C_new.",
+      "Only now do we give n4 a vote. That takes three entries: the request (config), C_old,new and C_new.",
     );
     await client.changeMembers({ kind: "promote", id: "n4" });
     await lab.quoteNodeEvent("n1", "promoted");
@@ -178,6 +178,10 @@ export const removeLeader: Story = {
     );
     await lab.caption(
       "Now C_new reaches n3. n1 commits it, tells a follower to start an election at once, and retires.",
+      {
+        captionAfterElection:
+          "The new leader may not have heard that C_new is committed. Like everything that it inherits, it commits that entry together with a no-op of its own term.",
+      },
     );
     await lab.letCampaign("n2");
     await unblockReplication();
@@ -212,7 +216,10 @@ export const removedServer: Story = {
     await lab.quoteNodeEvent("n4", "roleChanged", `pre-votes for term ${term + 1}`);
     await lab.quoteNodeEvent("n2", "voteRefused", "n4");
     await untilVoters(lab, "n1", "n1 n2 n3");
-    lab.check("n4 still considers itself a voter", votersSeenBy(lab, "n4") === "n1 n2 n3 n4");
+    lab.check(
+      "n4 is no longer a member, but its log lacks both entries, so it still considers itself a voter",
+      votersSeenBy(lab, "n4") === "n1 n2 n3 n4",
+    );
     await lab.showLogs();
     lab.say(
       "No node votes for n4. We let n1's messages through again, and n4 learns that it was removed.",

@@ -176,6 +176,7 @@ export const staleRead: Story = {
       "The client reads from n1 again. As a follower, n1 asks the leader how far the log is committed, and answers once it has applied that much.",
       { showsReads: true },
     );
+    await lab.showRequest("n1", "read x");
     lab.check("n1 now serves the read, and returns 2", (await readX(lab, "n1")) === "2");
   },
 };
@@ -202,7 +203,7 @@ export const evenCluster: Story = {
       lab.nodes.every(({ role }) => role === "preCandidate"),
     );
     lab.check(
-      "each node has 1 of the 2 votes that it needs, so neither is leader",
+      "each node has only its own pre-vote and needs 2, so neither is leader",
       lab.nodes.every(({ votesGranted }) => votesGranted === 1),
     );
     await lab.showLogs();
@@ -264,7 +265,7 @@ export const minority: Story = {
     await winElection(lab, "n1");
     await lab.untilCaughtUp("n1");
     await lab.tell(
-      "The client tries x=2 again, and starts at n2. Only the leader takes writes, so n2 redirects it to n1.",
+      "The client tries x=2 again. Only the leader takes writes, so it first asks n2 who leads, and n2 redirects it to n1.",
     );
     await askForLeader(lab, "n2");
     const { term, index, revision } = await lab.client("n2", false).put("x", "2");

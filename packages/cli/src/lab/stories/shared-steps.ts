@@ -51,7 +51,7 @@ export async function startIdleCluster(
     `The cluster has ${setup.voters} voters, so a majority is ${Math.floor(setup.voters / 2) + 1}. ${leader} is the leader in term ${lab.node(leader).currentTerm} (each election starts a new term), and a client has written x=1.`,
   );
   await lab.caption(
-    `${leader} leads ${setup.voters} voters, so a majority is ${Math.floor(setup.voters / 2) + 1}. A client has written x=1. Each row of boxes is a node's log, and each entry shows its term. Entries with only a number are the cluster's own bookkeeping.`,
+    `${leader} leads ${setup.voters} voters, so a majority is ${Math.floor(setup.voters / 2) + 1}. A client has written x=1. Each row of boxes is a node's log, and each entry shows its term. The cluster's own bookkeeping is folded away.`,
   );
   return client;
 }

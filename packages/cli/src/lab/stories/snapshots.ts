@@ -55,7 +55,7 @@ export const compaction: Story = {
     );
     for (const id of lab.daemons.ids) await lab.quoteNodeEvent(id, "snapshotTaken");
     await lab.caption(
-      "We skip ahead, past many writes. Each node has saved its keys and values in a snapshot, and has discarded most of the entries that it stands for. x=1 is now only in the snapshots.",
+      "We skip ahead, past many writes. Each node has saved its keys and values in a snapshot, which takes the place of the old entries. x=1 is now only in the snapshots.",
     );
     lab.say(
       `n1's log now starts at entry ${lab.node("n1").firstLogIndex}. The entry for x=1 is no longer in any log.`,
@@ -109,7 +109,7 @@ export const farBehind: Story = {
       `We skip ahead, past many writes. n1 and n2 have saved their keys and values in snapshots, and discarded the old entries. So nobody has entry ${neededIndex}, which n3 needs next.`,
     );
     lab.check(
-      `n3 needs entry ${neededIndex}, but the leader's log starts at ${firstLogIndex}`,
+      `n3 needs entry ${neededIndex}, which the leader has only as a part of its snapshot`,
       neededIndex < firstLogIndex,
     );
     await lab.showLogs();

@@ -8,10 +8,16 @@ import { outcomeOf, supportersOf } from "./scene-claims.ts";
 type Check = (run: FaultyRun, ...words: string[]) => boolean;
 
 const CHECKS: Readonly<Record<string, Check>> = {
-  "^NODES [a-z ]*asks? for votes in term #": (run, id, term) =>
+  "^NODES [a-z -]*asks? for votes in term #": (run, id, term) =>
     wasInState(run, id, (view) => view.votedFor === id && view.currentTerm === Number(term)),
   "(?<=votes in term #(?:;.*)?; )NODES votes? for NODE": (run, term, id, to) =>
     wasInState(run, id, (view) => view.votedFor === to && view.currentTerm === Number(term)),
+  "^NODE wins its pre-vote and asks for votes in term #": (run, id, term) =>
+    wasInState(
+      run,
+      id,
+      ({ role, currentTerm }) => role === "preCandidate" && currentTerm + 1 === Number(term),
+    ),
   "^NODE asks for pre-votes for term #": (run, id, term) =>
     wasInState(
       run,

@@ -226,9 +226,13 @@ function campaignStartClause(term: number, events: readonly LiveEvent[]): string
       fact.message.type === "TimeoutNow" &&
       fact.message.term === term - 1,
   );
-  const start = isHandover
-    ? subjectAndVerb(candidates, "is told to take over and asks", "ask")
-    : subjectAndVerb(candidates, "times out and asks", "time out and ask");
+  const followsPreVote = events.some(
+    (event) =>
+      event.term === term && isTransition(event, "preVote") && candidates.includes(event.nodeId),
+  );
+  let start = subjectAndVerb(candidates, "times out and asks", "time out and ask");
+  if (isHandover) start = subjectAndVerb(candidates, "is told to take over and asks", "ask");
+  else if (followsPreVote) start = subjectAndVerb(candidates, "wins its pre-vote and asks", "ask");
   return [`${start} for votes in term ${term}`];
 }
 

@@ -189,7 +189,8 @@ function formatEntryNames(entries: readonly LoggedEntry[], context: LiveContext)
   const mentioned = userVisibleEntries(entries, context).filter(
     ({ isWrite, kind }) => isWrite || kind !== "command",
   );
-  const entryNames = [...new Set(mentioned.map(({ name }) => name))].slice(-3);
+  const inLogOrder = mentioned.toSorted((a, b) => a.index - b.index);
+  const entryNames = [...new Set(inLogOrder.map(({ name }) => name))].slice(-3);
   return entryNames.length === 0 ? "" : ` (with ${formatList(entryNames)})`;
 }
 

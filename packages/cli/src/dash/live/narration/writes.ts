@@ -124,9 +124,9 @@ export function pendingWriteText(leader: LiveEvent, context: LiveContext): strin
     if (context.commitsOldTermEntries === true) {
       return `${nodeId} has inherited ${name} from term ${term}. It lacks the rule, so it will commit that as soon as it knows that a majority has it…`;
     }
-    const rule = `a majority must first store an entry of its own term ${after.term}`;
+    const rule = `it must first know that a majority has an entry of its own term ${after.term}`;
     return hasQuorum(configuration, (id) => holders.includes(id))
-      ? `A majority has ${name} of term ${term}, but ${nodeId} may not commit an older term's entry by counting copies: ${rule}.`
+      ? `A majority has ${name} of term ${term}, but ${nodeId} may not commit it by counting copies: ${rule}.`
       : `${nodeId} has inherited ${name} from term ${term} and passes it on. Before it commits that, ${rule}.`;
   }
   const followers = holders.filter((id) => id !== nodeId);
