@@ -516,7 +516,8 @@ interface CompareOperands {
 }
 type CompareOperator = "=" | "!=" | ">" | "<";
 type CompareResult = (typeof COMPARE_RESULTS)[number];
-interface ConditionalPutOptions extends RequestOptions, Pick<PutOptions, "lease" | "ttlMs"> {}
+interface ConditionalPutOptions
+  extends RequestOptions, Pick<PutOptions, "lease" | "ttlMs" | "keepTtl"> {}
 interface ConditionalPutResult extends WritePosition {
   readonly succeeded: boolean;
   readonly found: StoredRecord | null;
@@ -959,6 +960,7 @@ declare const HELLO_REFUSED: Message<
 interface HelloRefused extends Of<typeof HELLO_REFUSED> {}
 interface HistoryChange extends StoredRecord {
   readonly type: "put" | "delete";
+  readonly reason?: "expired";
   readonly revision: number;
   readonly time: Date | null;
   readonly user: string | null;
@@ -1002,13 +1004,12 @@ interface IncrementAnswer {
 interface IncrementChoices {
   readonly by?: number;
   readonly lease?: LeaseReference | null;
+  readonly ttlMs?: number;
 }
 interface IncrementOperation extends PutOperation {
   readonly increment: number;
 }
-interface IncrementOptions extends IncrementChoices, RequestOptions {
-  readonly ttlMs?: number;
-}
+interface IncrementOptions extends IncrementChoices, RequestOptions {}
 interface InvalidEntry {
   readonly key: string;
   readonly error: InvalidValueError;
@@ -1030,7 +1031,7 @@ interface JsonChange<Value> {
 }
 type JsonEvent<Value> = { readonly key: string; readonly prevKv: JsonRecord<Value> | null } & (
   | { readonly type: "put"; readonly kv: JsonRecord<Value> }
-  | { readonly type: "delete"; readonly kv: null }
+  | { readonly type: "delete"; readonly kv: null; readonly reason?: "expired" }
 );
 interface JsonGetResult<Value> {
   readonly found: JsonRecord<Value> | null;
@@ -1048,8 +1049,10 @@ interface JsonRecord<Value> {
   readonly modRevision: number;
   readonly version: number;
   readonly lease: LeaseId | null;
+  readonly expiresAtMs?: number;
 }
-interface JsonUpdateOptions extends TransactOptions, Pick<PutOptions, "lease" | "ttlMs"> {}
+interface JsonUpdateOptions
+  extends TransactOptions, Pick<PutOptions, "lease" | "ttlMs" | "keepTtl"> {}
 declare class JsonValues<Value, Input = Value> {
   #private;
   get(key: ByteSource, options?: OrDefault<GetOptions>): Promise<JsonGetResult<Value>>;
@@ -1065,6 +1068,7 @@ declare class JsonValues<Value, Input = Value> {
 interface JsonWatchOptions extends WatchOptions, InvalidValueOptions {}
 interface KeyEvent {
   readonly type: "put" | "delete";
+  readonly reason?: "expired";
   readonly kv: StoredRecord;
   readonly prevKv: StoredRecord | null;
 }
@@ -1345,7 +1349,7 @@ interface MirrorEntry<Value> {
 type MirrorEvent<Value> = { readonly previous: Value | undefined } & (
   | ({ readonly type: "put" } & MirrorEntry<Value>)
   | ({ readonly type: "invalid" } & InvalidEntry)
-  | { readonly type: "delete"; readonly key: string }
+  | { readonly type: "delete"; readonly key: string; readonly reason?: "expired" }
 );
 interface MirrorOptions<Value = unknown> {
   readonly json?: true | Validator<Value, unknown>;
@@ -1517,6 +1521,8 @@ interface PutAnswer {
 }
 interface PutChoices {
   readonly lease?: LeaseReference | null;
+  readonly ttlMs?: number | null;
+  readonly keepTtl?: boolean;
   readonly ignoreLease?: boolean;
   readonly ignoreValue?: boolean;
   readonly prevKv?: boolean;
@@ -1530,9 +1536,7 @@ interface PutOperation {
   readonly ignoreLease: boolean;
   readonly prevKv: boolean;
 }
-interface PutOptions extends WriteOptions, PutChoices {
-  readonly ttlMs?: number | null;
-}
+interface PutOptions extends WriteOptions, PutChoices {}
 interface PutResult extends WritePosition {
   readonly created: boolean;
   readonly prevKv?: StoredRecord | null;
@@ -1998,6 +2002,7 @@ interface StoredRecord extends StoredValue, KeyRecord {
   keyText(): string;
 }
 interface StoredValue extends KeyValue {
+  readonly expiresAtMs?: number;
   text(): string;
   json(): unknown;
 }
@@ -2123,7 +2128,7 @@ interface TxListOptions {
 declare function txn<const Success extends Steps, const Failure extends Steps>(
   branches: Branches<Success, Failure>,
 ): Step<{ readonly kind: "txn" } & TransactionOutcome<Success, Failure>>;
-type TxPutOptions = Pick<PutOptions, "lease" | "ignoreLease" | "ttlMs">;
+type TxPutOptions = Pick<PutOptions, "lease" | "ttlMs" | "keepTtl" | "ignoreLease">;
 interface TypedApplication {
   readonly answersQueries: true;
   readonly hashVersion: number;

@@ -18,8 +18,11 @@ import { BackupSaver, type SaveBackupOptions } from "./backup/save-backup.ts";
 import { callRequest } from "./connection/call-request.ts";
 import type { QuorateClient } from "./quorate-client.ts";
 import { historyChangedError } from "./runtime/request-error.ts";
-import { type IncrementOptions, type IncrementResult, sendIncrement } from "./store/increment.ts";
+import { PassedOptions } from "./arguments/options-argument.ts";
+import type { IncrementOptions, IncrementResult } from "./store/increment.ts";
 import { TtlLeases } from "./store/ttl-leases.ts";
+import { readClusterClock } from "./store/cluster-time.ts";
+import { Writes } from "./store/writes.ts";
 import { parseKeysArgument } from "./values/keys.ts";
 
 interface ReadEntriesOptions extends Partial<RequestLimits> {
@@ -88,7 +91,13 @@ export function incrementKey(
   options: IncrementOptions,
 ): Promise<IncrementResult> {
   const calls = client.callRunner;
-  return sendIncrement(calls, new TtlLeases(calls), key, options);
+  return new Writes(calls, new TtlLeases(calls)).increment(key, options);
+}
+
+/** The cluster's clock, for `quorate import`. See {@link readClusterClock}. */
+export function clusterClock(client: QuorateClient): Promise<(() => number) | null> {
+  const calls = client.callRunner;
+  return readClusterClock(calls, calls.limitsOf(new PassedOptions(null, [])));
 }
 
 /** Asks the leader for a page of a state machine's state or timers, for `quorate query`. */

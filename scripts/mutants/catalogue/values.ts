@@ -46,7 +46,7 @@ export const VALUE_MUTANTS: readonly Mutant[] = [
     file: `${CLIENT}/store/ttl-leases.ts`,
     find: "Math.ceil(endMs - this.#nowMs())",
     replace: "0",
-    test: `${TESTS}/expiring-keys.test.ts`,
+    test: `${TESTS}/ttl-leases.test.ts`,
   },
   {
     rule: "store",

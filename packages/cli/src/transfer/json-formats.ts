@@ -5,6 +5,7 @@ import { ambiguousInputError, type DecodedKeys, type ImportFormat } from "./impo
 import { invalidInputError, type KeyWithLineNumber } from "./read-keys.ts";
 import {
   decodeBase64Field,
+  storedLeaseFields,
   validatedKeyLine,
   InvalidLineError,
   type KeyLine,
@@ -125,7 +126,7 @@ export function decodeEtcd(document: unknown, isFormatExplicit: boolean): Decode
       toNumber(lease ?? 0) !== 0,
     );
     if (!line.isLeased || typeof lease !== "string" || !/^-?\d{1,20}$/u.test(lease)) return line;
-    return { ...line, lease: BigInt.asUintN(64, BigInt(lease)).toString(16) };
+    return { ...line, ...storedLeaseFields(BigInt.asUintN(64, BigInt(lease)).toString(16)) };
   });
   if (!isFormatExplicit && keys.length > 0 && keys.every(({ value }) => value.length === 0)) {
     throw ambiguousInputError("no key has a value: was the input written with --keys-only?", {

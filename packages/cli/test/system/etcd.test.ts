@@ -107,7 +107,7 @@ test("a local cluster serves the etcd API", async (t) => {
       await writer.finish();
       const { kvs } = await client.list({ prefix: "batch/" });
       assert.deepEqual(
-        [writer.expiredCount, kvs.map(({ lease }) => lease)],
+        [writer.outcome.expiredCount, kvs.map(({ lease }) => lease)],
         [1, [null, "ffffffffffffff01"]],
       );
     },

@@ -25,7 +25,7 @@ function exportOf(records: readonly object[]): string {
   return header + linesOf(records) + formatEndLine(records.length);
 }
 
-test("export and import of keys with a lease", async (context) => {
+test("export and import of keys with a lease or a TTL", async (context) => {
   const quorate = await LocalQuorate.prepare(context, 1);
   await quorate.up("-n", "1");
   const endpoints = [`127.0.0.1:${quorate.basePort}`];
@@ -53,13 +53,27 @@ test("export and import of keys with a lease", async (context) => {
     assert.deepEqual(await state(), after);
   });
 
-  await context.test("--into gives the copies leases of their own", async () => {
-    await quorate.succeed("import", file, "--into", "copy/");
-    assert.match(await quorate.succeed("import", file, "--into", "copy/"), /^imported 0 /u);
-    await client.revokeLease((await leaseOf("a/0")) ?? "", { force: true });
-    assert.deepEqual([await hoursLeft("copy/a/0"), await hoursLeft("copy/a/ttl")], [5, 2]);
-    await quorate.fail(1, "lease", "revoke", (await leaseOf("copy/a/ttl")) ?? "");
-  });
+  const timeOf = async (key: string) => (await client.get(key)).found?.expiresAtMs;
+
+  await context.test(
+    "a key with a TTL keeps its exact time, in an export and in get's JSON",
+    async () => {
+      const expiresAt = new Date((await timeOf("a/ttl")) ?? NaN).toISOString();
+      assert.ok(
+        readFileSync(file, "utf8").includes(JSON.stringify({ key: "a/ttl", value: "", expiresAt })),
+      );
+      await quorate.succeed("import", file, "--into", "copy/");
+      assert.match(await quorate.succeed("import", file, "--into", "copy/"), /^imported 0 /u);
+      const lease = await leaseOf("a/ttl");
+      const dump = `{"key":"${btoa("dump")}","value":"MQ==","lease":${BigInt.asIntN(64, BigInt(`0x${lease}`))}}`;
+      await quorate.run(["import", "-"], `{"header":{"revision":2},"kvs":[${dump}]}`);
+      await quorate.run(["import", "-"], linesOf([{ key: "record", lease, modRevision: "2" }]));
+      for (const key of ["copy/a/ttl", "dump", "record"]) {
+        assert.equal(await timeOf(key), Date.parse(expiresAt), key);
+      }
+      assert.deepEqual(await client.leases(), []);
+    },
+  );
 
   await context.test("a newer export carries a renewed lease's end to its keys", async () => {
     const endingIn = (hours: number) => ({
@@ -107,7 +121,7 @@ test("export and import of keys with a lease", async (context) => {
     assert.deepEqual([await leaseOf("f0"), await leaseOf("f1")], [null, null]);
   });
 
-  await context.test("repeated copies leave no empty leases, and revoke no others", async () => {
+  await context.test("repeated copies take no leases, and revoke none", async () => {
     const held = await client.grantLease(HOUR_MS);
     await client.put("g/0", "1", { lease: held });
     const before = (await client.leases()).length;
@@ -115,7 +129,7 @@ test("export and import of keys with a lease", async (context) => {
       const rows = [0, 1, 2].map((at) => ({ key: `g/${at}`, expiresAt: inHours(copy + at) }));
       await imported(exportOf(copy === 2 ? [...rows, { ...rows[0], key: "g/stays" }] : rows));
     }
-    assert.equal((await client.leases()).length, before + 4);
+    assert.equal((await client.leases()).length, before);
     assert.deepEqual([await hoursLeft("g/stays"), await hoursLeft("g/2")], [2, 6]);
     await held.revoke();
   });
@@ -127,24 +141,53 @@ test("export and import of keys with a lease", async (context) => {
     assert.deepEqual([await leaseOf("h"), await quorate.succeed("get", "h")], [lease.id, "1\n"]);
   });
 
-  await context.test("more keys may end together than one lease can hold", async () => {
-    const [length, expiresAt] = [LIMITS.leaseKeys.value + 1, inHours(6)];
-    const rows = Array.from({ length }, (_, at) => ({ key: `i/${at}`, expiresAt }));
-    const before = (await client.leases()).length;
-    assert.equal(await imported(linesOf(rows)), `imported ${length} keys\n`);
-    assert.equal((await client.leases()).length, before + 2);
+  await context.test(
+    "more keys than a store has leases may each end at their own time",
+    async () => {
+      const length = LIMITS.leases.value + 1;
+      const firstMs = Date.parse(inHours(1));
+      const rows = Array.from({ length }, (_, at) => ({
+        key: `j/${at}`,
+        expiresAt: new Date(firstMs + at * 1001).toISOString(),
+      }));
+      assert.equal(await imported(linesOf(rows)), `imported ${length} keys\n`);
+      assert.deepEqual([await timeOf("j/777"), await client.leases()], [firstMs + 777 * 1001, []]);
+    },
+  );
+
+  await context.test("a key's last line wins, also if its time has passed", async () => {
+    const expiresAt = inHours(-1);
+    await imported(linesOf(["stored", "renewed", "again"].map((name) => ({ key: `l/${name}` }))));
+    const input = linesOf([
+      { key: "l/new", expiresAt: inHours(1) },
+      { key: "l/new", expiresAt },
+      { key: "l/stored", expiresAt },
+      { key: "l/renewed", lease: "1f", expiresAt },
+      { key: "l/absent", expiresAt },
+      { key: "l/again", expiresAt },
+      { key: "l/again" },
+    ]);
+    const before = await state();
+    assert.match(
+      await imported(input, "--dry-run"),
+      /\ncreate l.new\ndelete l.new\ndelete l.stored\ndelete l.again\ncreate l.again\nwould create 2 keys, change 0, delete 3 and leave 0/u,
+    );
+    await imported(linesOf([{ key: "l/stored", expiresAt }]), "--if-absent");
+    assert.deepEqual(await state(), before);
+    const result: unknown = JSON.parse(await imported(input, "-o", "json"));
+    assert.partialDeepStrictEqual(result, { written: 2, deleted: 3, unchanged: 0, leftOut: 2 });
+    assert.equal(await quorate.succeed("ls", "l/"), "l/again\nl/renewed\n");
   });
 
-  await context.test("refuses more different ends than a store has leases", async () => {
-    const length = LIMITS.leases.value + 1;
-    const rows = Array.from({ length }, (_, at) => ({
-      key: `j/${at}`,
-      expiresAt: inHours(at + 1),
-    }));
-    const before = await state();
-    const { code, stderr } = await quorate.run(["import", "-"], linesOf(rows));
-    assert.deepEqual([code, stderr.includes("round expiresAt"), await state()], [2, true, before]);
-    assert.equal(await imported(linesOf(rows), "--from-line", String(length)), "imported 1 keys\n");
+  await context.test("an export has no lock, also when it is resumed", async () => {
+    await using _lock = await client.lock("m/job");
+    await client.put("m/a", "1");
+    await client.put("m/z", "1");
+    const whole = await quorate.succeed("export", "--prefix", "m/");
+    assert.match(whole, /^.*\n.*"m.a".*\n.*"m.z".*\n.*"count":2\}\n$/u);
+    writeFileSync(file, `${whole.split("\n", 2).join("\n")}\n`);
+    await quorate.succeed("export", file, "--resume");
+    assert.equal(readFileSync(file, "utf8"), whole);
   });
 
   await context.test("a script's rows are no locks, whatever their names", async () => {
@@ -256,7 +299,7 @@ test("a user with rights to some prefixes can resume an export and repeat an imp
   assert.equal(await asShop("import", file, "--into", "z/"), "imported 2 keys\n");
   assert.equal(await asShop("import", file), "imported 0 keys; 2 already existed\n");
 
-  // The administrator's leases, one of which keeps a key that this user cannot read.
+  // One of the administrator's keys has the same time as a key that this user cannot read.
   const rows = ["a/4", "a/5", "m/6"].map((key, at) => ({
     key,
     expiresAt: inHours(at > 0 ? 2 : 1),

@@ -27,10 +27,17 @@ test("quorate incr", async (t) => {
     },
   );
 
-  await t.test("--ttl leaves only the leases of the keys that had none", async () => {
-    for (const key of ["window", "window", "n"]) await quorate.succeed("incr", key, "--ttl", "1h");
-    assert.equal(await quorate.succeed("get", "window"), "2\n");
-    assert.equal((await json("lease", "list")).leases.length, 2);
-    assert.match((await quorate.fail(2, "incr", "n", "--ttl", "60ms")).stderr, /at least/u);
-  });
+  await t.test(
+    "--ttl gives a time to a key that is new or has none, and takes no lease",
+    async () => {
+      for (const key of ["window", "window", "n"])
+        await quorate.succeed("incr", key, "--ttl", "1h");
+      assert.equal(await quorate.succeed("get", "window"), "2\n");
+      assert.equal((await json("lease", "list")).leases.length, 0);
+      for (const key of ["window", "n"]) {
+        assert.ok("expiresAt" in (await json("get", key)), key);
+      }
+      assert.match((await quorate.fail(2, "incr", "n", "--ttl", "60ms")).stderr, /at least/u);
+    },
+  );
 });

@@ -4,10 +4,10 @@ import { hostname } from "node:os";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 
-import { QuorateClient, RequestError } from "@quorate/client/lib";
+import { QuorateClient } from "@quorate/client/lib";
+import { asTtlLeaseId } from "@quorate/wire";
 import { until } from "@quorate/testkit/eventually";
 
-import { withNewLease } from "../../src/commands/keys/put.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 import { ManualShell } from "./manual-shell.ts";
 import { blocksOf } from "./manual.ts";
@@ -135,53 +135,87 @@ test("put refuses an empty input, unless it is a file", async (context) => {
   assert.equal(await quorate.succeed("get", "k"), await quorate.succeed("get", "a"));
 });
 
-test("lease refuses to revoke or renew a lease of ttlMs", async (context) => {
+test("lease refuses to revoke or renew a key's expiry time, or a lease that keys with a TTL share", async (context) => {
   const { quorate, client } = await oneNode(context);
-  const leaseOf = async (key: string): Promise<string> =>
-    (await client.list(key)).kvs[0]?.lease ?? assert.fail("no lease");
-  await client.put("shared", "", { ttlMs: HOUR_MS });
-  await quorate.succeed("put", "own", "", "--ttl", "1h");
-  const shared = await leaseOf("shared");
-  assert.match((await quorate.fail(1, "lease", "revoke", shared)).stderr, /del KEY/u);
-  await quorate.fail(1, "lease", "keep-alive", shared, "--once");
-  assert.match(await quorate.succeed("lease", "ttl", shared, "--keys"), /\[shared\]/u);
-  await quorate.succeed("lease", "revoke", await leaseOf("own"));
-  await quorate.succeed("lease", "revoke", shared, "--force");
-  assert.equal(await quorate.succeed("ls"), "");
+  const shared = await client.grantLease(HOUR_MS, { leaseId: asTtlLeaseId("1"), keepAlive: false });
+  await client.put("shared", "", { lease: shared });
+  await quorate.succeed("put", "timed", "", "--ttl", "1h");
+  const time = (await client.list("timed")).kvs[0]?.lease ?? assert.fail("no id");
+  for (const id of [shared.id, time]) {
+    assert.match((await quorate.fail(1, "lease", "revoke", id)).stderr, /del KEY/u);
+    assert.match((await quorate.fail(1, "lease", "keep-alive", id, "--once")).stderr, /--ttl/u);
+  }
+  await quorate.fail(1, "lease", "revoke", time, "--force");
+  assert.match(await quorate.succeed("lease", "ttl", shared.id, "--keys"), /\[shared\]/u);
+  await quorate.succeed("lease", "revoke", shared.id, "--force");
+  assert.equal(await quorate.succeed("ls"), "timed\n");
 });
 
 test("put --ttl", async (context) => {
   const { quorate, client, leaseCount } = await oneNode(context);
-  const grantedTtlMs = async (key: string): Promise<number | null> => {
-    const [record] = (await client.list(key)).kvs;
-    return (await client.timeToLive(record?.lease ?? assert.fail("no lease"))).grantedTtlMs;
-  };
+  const minutesLeft = async (key: string): Promise<number> =>
+    Math.ceil(((await client.expiresInMs(key)) ?? NaN) / 600_000) * 10;
+  const json = async (...words: string[]) =>
+    JSON.parse(await quorate.succeed(...words, "-o", "json")) as Record<string, unknown>;
 
-  await context.test("obeys conditions, and a refused write leaves no lease", async () => {
-    const json = await quorate.succeed("put", "k", "a", "--ttl", "1h", "--if-absent", "-o", "json");
-    const { revision } = JSON.parse(json) as { revision: string };
+  await context.test("obeys conditions, and takes no lease", async () => {
+    const revision = String(
+      (await json("put", "k", "a", "--ttl", "1h", "--if-absent"))["revision"],
+    );
     await quorate.fail(7, "put", "k", "b", "--ttl", "2h", "--if-absent");
     await quorate.fail(7, "put", "k", "b", "--ttl", "2h", "--if-rev", `${revision}0`);
-    await until("the spare leases to go", async () => (await leaseCount()) === 1);
-    assert.equal(await grantedTtlMs("k"), HOUR_MS);
+    assert.equal(await minutesLeft("k"), 60);
     await quorate.succeed("put", "k", "b", "--ttl", "600", "--if-rev", revision);
-    assert.equal(await grantedTtlMs("k"), 600_000);
+    await quorate.run(["txn"], "\nput t 1 --ttl 1h\nincr n --ttl 2h\n");
+    assert.deepEqual(await Promise.all(["k", "t", "n"].map(minutesLeft)), [10, 60, 120]);
+    assert.equal(await leaseCount(), 0);
   });
+
+  await context.test(
+    "JSON shows the time, which --keep-ttl keeps and --ignore-value removes",
+    async () => {
+      const expiresAt = new Date((await client.get("k")).found?.expiresAtMs ?? NaN).toISOString();
+      await quorate.succeed("put", "k", "c", "--keep-ttl");
+      assert.partialDeepStrictEqual(await json("get", "k"), { value: "c", expiresAt });
+      assert.partialDeepStrictEqual(await json("get", "k", "--prefix"), { kvs: [{ expiresAt }] });
+      await quorate.fail(3, "put", "missing", "c", "--keep-ttl");
+      await quorate.succeed("put", "k", "--ignore-value");
+      assert.ok(!("expiresAt" in (await json("get", "k"))));
+    },
+  );
+
+  await context.test(
+    "a second is raised to the minimum, and watch and history name the expiry",
+    async () => {
+      const revision = String((await json("put", "short", "", "--ttl", "1"))["revision"]);
+      const job = ["sh", "-c", 'test -z "$QUORATE_WATCH_REASON"'];
+      const { stdout } = await quorate.run([
+        "watch",
+        "short",
+        "--rev",
+        revision,
+        "-o",
+        "json",
+        "--",
+        ...job,
+      ]);
+      assert.match(stdout, /"type":"put","kv".*\n.*"type":"delete","reason":"expired"/u);
+      assert.match(await quorate.succeed("history", "short"), /\(expired\)\tdelete/u);
+      assert.equal((await json("history", "short", "--limit", "1"))["reason"], "expired");
+    },
+  );
 
   await context.test("refuses a TTL of 0 or 6M, and a second choice of lease", async () => {
-    for (const flags of [["0"], ["6M"], ["1h", "--lease", "1f"], ["1h", "--ignore-lease"]]) {
+    for (const flags of [
+      ["0"],
+      ["6M"],
+      ["1h", "--lease", "1f"],
+      ["1h", "--ignore-lease"],
+      ["1h", "--keep-ttl"],
+      ["9000000000"],
+    ]) {
       await quorate.fail(2, "put", "k", "c", "--ttl", ...flags);
     }
-  });
-
-  await context.test("keeps the key if the write's outcome is unknown", async () => {
-    const lostReply = new RequestError("timeout", "unknown", { message: "no reply" });
-    const write = withNewLease(client, HOUR_MS, async (lease) => {
-      await client.put("unknown", "a", { lease });
-      throw lostReply;
-    });
-    await assert.rejects(write, lostReply);
-    assert.equal(await grantedTtlMs("unknown"), HOUR_MS);
   });
 
   await context.test("the manual's cron line runs its job once for each period", async (inner) => {

@@ -6,8 +6,8 @@ import type { ClientDependencies } from "../locks/holder.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
 /**
- * The key's remaining time to live. Null if the key does not exist, and Infinity if it has no
- * lease.
+ * The key's remaining time to live. Null if the key does not exist, and Infinity if it has neither
+ * a TTL nor a lease.
  */
 export async function expiresInMs(
   { calls, reads, leases }: ClientDependencies,

@@ -68,7 +68,12 @@ export interface InvalidEntry {
 export type MirrorEvent<Value> = { readonly previous: Value | undefined } & (
   | ({ readonly type: "put" } & MirrorEntry<Value>)
   | ({ readonly type: "invalid" } & InvalidEntry)
-  | { readonly type: "delete"; readonly key: string }
+  | {
+      readonly type: "delete";
+      readonly key: string;
+      /** Set if the key's TTL or lease ran out. A mirror that had to reload does not know. */
+      readonly reason?: "expired";
+    }
 );
 
 /** The difference between a mirror's contents at two points in time. */

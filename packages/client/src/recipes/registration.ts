@@ -21,7 +21,7 @@ import type { Lease } from "../store/lease.ts";
 import type { StoredRecord } from "../values/stored-record.ts";
 import type { ClientDependencies } from "../locks/holder.ts";
 import type { ConditionalPutResult } from "../store/write-options.ts";
-import { ttlArgument } from "../store/ttl-leases.ts";
+import { ttlArgument } from "../store/ttl-options.ts";
 import { BackgroundTask } from "./background-task.ts";
 import { awaitDisposal } from "../store/disposal.ts";
 import { invalidArgument } from "../arguments/invalid-argument.ts";

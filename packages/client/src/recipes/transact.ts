@@ -13,17 +13,16 @@ import { type ByteSource, keyArgument, valueArgument } from "../arguments/byte-a
 import { isUnbounded, type Keys, parseKeysArgument } from "../values/keys.ts";
 import { storedRecord, type StoredRecord } from "../values/stored-record.ts";
 import type { PutOptions } from "../store/write-options.ts";
-import { ENTRY_DATA_MAX_BYTES, type KeyRange, type LeaseId, LIMITS } from "@quorate/wire";
+import { ENTRY_DATA_MAX_BYTES, durationOfId, type KeyRange, LIMITS } from "@quorate/wire";
 import { UNCONDITIONAL_WRITE_RULES, COMMON_PUT_RULES } from "../arguments/foreign-options.ts";
 import type { ClientCalls } from "../connection/client-calls.ts";
 import { RequestError } from "../runtime/request-error.ts";
-import { leaseArgument } from "../store/lease-argument.ts";
 import { deleteRange, put as putOperation } from "../store/operations.ts";
 import type { Step } from "../store/step.ts";
 import type { Branches } from "../store/transaction.ts";
 import { quotedKey, requireExactJson } from "./decoder.ts";
 import { keyId, TxReads } from "./tx-reads.ts";
-import { ttlOption } from "../store/ttl-leases.ts";
+import { type Expiry, EXPIRY_OPTIONS, expiryOptions } from "../store/ttl-options.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
 /**
@@ -31,7 +30,6 @@ import type { OrDefault } from "../arguments/or-default.ts";
  * enforces its own `max-txn-ops`.
  */
 const TXN_OPERATIONS_MAX: number = LIMITS.longTransactionOperations.value;
-const PUT_OPTIONS = ["lease", "ignoreLease", "ttlMs"];
 const PUT_OPTION_RULES = [...COMMON_PUT_RULES, ...UNCONDITIONAL_WRITE_RULES];
 /**
  * A commit normally has extra reads (probes) in its failure branch, to find out which keys
@@ -61,7 +59,7 @@ export interface TxListOptions {
   readonly limit?: number;
 }
 
-export type TxPutOptions = Pick<PutOptions, "lease" | "ignoreLease" | "ttlMs">;
+export type TxPutOptions = Pick<PutOptions, "lease" | "ttlMs" | "keepTtl" | "ignoreLease">;
 
 /**
  * One attempt of a transaction. Its reads see the store at one revision, plus its own writes. Those
@@ -117,23 +115,16 @@ async function runOnce<Result>(
     tx.end();
   }
   if (tx.reads.compactionConflict !== null) return tx.reads.compactionConflict;
-  const ttlsMs = tx.prepareCommit();
-  if (ttlsMs === null) return { result };
-  const commit = await writes.ttlLeases.writeWithLeases(
-    ttlsMs,
-    call.remainingLimits(),
-    (leaseForTtl, limits) => {
-      // The signal aborts if the cluster was restored from a backup, or recovered after losing its
-      // quorum. Do not commit then: such a cluster reuses revision numbers, so the conditions could
-      // match values that this attempt never read.
-      call.signal.throwIfAborted();
-      return writes
-        .txn(tx.buildCommit(leaseForTtl), toRequestOptions(limits))
-        .catch((error: unknown) => {
-          throw tx.explainError(error);
-        });
-    },
-  );
+  if (!tx.prepareCommit()) return { result };
+  // The signal aborts if the cluster was restored from a backup, or recovered after losing its
+  // quorum. Do not commit then: such a cluster reuses revision numbers, so the conditions could
+  // match values that this attempt never read.
+  call.signal.throwIfAborted();
+  const commit = await writes
+    .txn(tx.buildCommit(), toRequestOptions(call.remainingLimits()))
+    .catch((error: unknown) => {
+      throw tx.explainError(error);
+    });
   return commit.succeeded ? { result } : tx.reads.buildConflict(commit.responses);
 }
 
@@ -145,12 +136,6 @@ interface Write {
 
 interface Put extends Expiry {
   readonly value: Uint8Array;
-}
-
-export interface Expiry {
-  readonly lease: LeaseId | null;
-  readonly ignoreLease: boolean;
-  readonly ttlMs: number | null;
 }
 
 /** Records what the function reads and writes, and turns that into one conditional transaction. */
@@ -199,14 +184,13 @@ class TxAttempt implements Tx {
   put(key: ByteSource, value: ByteSource, options?: OrDefault<TxPutOptions>): void {
     this.#requireOpen();
     const [keyBytes, valueBytes] = [keyArgument(key), valueArgument(value)];
-    let expiry = expiryOptions(new PassedOptions(options, PUT_OPTIONS, PUT_OPTION_RULES));
+    let expiry = expiryOptions(new PassedOptions(options, EXPIRY_OPTIONS, PUT_OPTION_RULES));
     const earlierWrite = this.#writes.get(keyId(keyBytes));
-    // `ignoreLease` keeps the key's current lease. If this attempt has already written the key,
-    // that means the lease of the earlier write. Copy that lease, because only the last write of a
-    // key is sent.
+    // If this attempt has already written the key, `keepTtl` means the expiry of that write. Copy
+    // it, because only the last write of a key is sent.
     if (earlierWrite !== undefined && expiry.ignoreLease) {
       if (earlierWrite.put === null) {
-        const message = `ignoreLease needs a key, but the transaction deleted ${quotedKey(keyBytes)}`;
+        const message = `keepTtl and ignoreLease need a key, but the transaction deleted ${quotedKey(keyBytes)}`;
         throw new RequestError("keyNotFound", "notApplied", { message });
       }
       expiry = earlierWrite.put;
@@ -227,18 +211,17 @@ class TxAttempt implements Tx {
   }
 
   /**
-   * Checks that the attempt can be committed, and returns the TTLs of its puts. {@link buildCommit}
-   * needs a lease for each TTL. Returns null if there is nothing to commit.
+   * Checks that the attempt can be committed. Returns false if there is nothing to commit.
    * @throws RequestError `invalid`, `tooManyOperations` or `tooLarge`.
    */
-  prepareCommit(): readonly number[] | null {
+  prepareCommit(): boolean {
     // Refuse to commit while a read is pending: the writes that depend on that read would be
     // missing from the commit.
     if (this.reads.pendingCount > 0) {
       throw misuseError("returned before one of its reads had finished");
     }
     const writes = [...this.#writes.values()];
-    if (writes.length === 0) return null;
+    if (writes.length === 0) return false;
     requireAtMost("tooManyOperations", writes.length, TXN_OPERATIONS_MAX, "writes # keys");
     const readsMessage = "writes, and has read # keys and ranges, counting each key in a range";
     requireAtMost(
@@ -248,7 +231,7 @@ class TxAttempt implements Tx {
       readsMessage,
     );
     requireAtMost("tooLarge", sizeOf(writes), ENTRY_DATA_MAX_BYTES, "writes # bytes");
-    return writes.flatMap(({ put }) => put?.ttlMs ?? []);
+    return true;
   }
 
   /**
@@ -261,13 +244,10 @@ class TxAttempt implements Tx {
     return new RequestError(error.code, error.outcome, { message, attempts: error.attempts });
   }
 
-  buildCommit(
-    leaseForTtl: (ttlMs: number) => LeaseId,
-  ): Branches<Step<unknown>[], ReturnType<TxReads["conflictProbes"]>> {
+  buildCommit(): Branches<Step<unknown>[], ReturnType<TxReads["conflictProbes"]>> {
     const success = [...this.#writes.values()].map(({ key, put }) => {
       if (put === null) return deleteRange(key);
-      const lease = put.ttlMs === null ? put.lease : leaseForTtl(put.ttlMs);
-      return putOperation(key, put.value, { lease, ignoreLease: put.ignoreLease });
+      return putOperation(key, put.value, { lease: put.lease, ignoreLease: put.ignoreLease });
     });
     const compare = this.reads.conditions;
     const sizeBytes = compare.reduce(
@@ -283,15 +263,6 @@ class TxAttempt implements Tx {
     this.signal.throwIfAborted();
     if (this.#hasEnded) throw misuseError("has already returned");
   }
-}
-
-export function expiryOptions(options: PassedOptions): Expiry {
-  const lease = options.get("lease");
-  return {
-    ttlMs: ttlOption(options),
-    lease: lease === null ? null : leaseArgument("lease", lease),
-    ignoreLease: options.flag("ignoreLease", false),
-  };
 }
 
 /**
@@ -351,7 +322,10 @@ export function uncommittedRecord(
   key: Uint8Array,
   { value, lease }: Pick<Put, "value" | "lease">,
 ): StoredRecord {
-  return storedRecord({ key, value, createRevision: 0, modRevision: 0, version: 0, lease });
+  // A TTL becomes a time only when it is committed.
+  const shownLease = durationOfId(lease) === null ? lease : null;
+  const revisions = { createRevision: 0, modRevision: 0, version: 0 };
+  return storedRecord({ key, value, ...revisions, lease: shownLease });
 }
 
 /** What a transaction parses, it may write back. */

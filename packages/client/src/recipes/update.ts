@@ -7,7 +7,8 @@ import { type StoredRecord, storedRecord } from "../values/stored-record.ts";
 import { InvalidValueError } from "./decoder.ts";
 import type { BaseState, Turn } from "./key-queue.ts";
 import { Conflict, RetriedCall } from "./retried-call.ts";
-import { uncommittedRecord, type Expiry, expiryOptions } from "./transact.ts";
+import { type Expiry, expiryOptions } from "../store/ttl-options.ts";
+import { uncommittedRecord } from "./transact.ts";
 
 /**
  * Takes the key's current record, and computes the bytes to store and the call's result. The
@@ -23,7 +24,7 @@ interface UpdateContext<Result> {
   readonly call: RetriedCall;
   readonly key: Uint8Array;
   readonly change: ComputeNewValue<Result>;
-  /** The TTL or lease for the new value. If null, the key keeps its current lease. */
+  /** The TTL or lease for the new value. If null, the key keeps its own, or is created without. */
   readonly expiry: Expiry | null;
 }
 
@@ -38,7 +39,8 @@ export function update<Result>(
   change: ComputeNewValue<Result>,
   { passed, keepsLease }: { readonly passed: PassedOptions; readonly keepsLease: boolean },
 ): Promise<Result> {
-  const expiry = keepsLease ? null : expiryOptions(passed);
+  const given = expiryOptions(passed);
+  const expiry = keepsLease && !given.ignoreLease ? null : given;
   const call = new RetriedCall(deps.calls, passed);
   return call.run(key, (turn) => runOnce({ deps, call, key, change, expiry }, turn));
 }
@@ -86,8 +88,7 @@ async function runOnce<Result>(
 
 /**
  * Writes `value` if the key is unchanged. Calls `onSent` once the write has been sent, which lets
- * the next queued update of the key proceed. A write with a TTL may first have to wait for a lease.
- * If `onSent` were called before that wait, the next update could overtake this write.
+ * the next queued update of the key proceed.
  */
 async function commit(
   { deps: { writes }, call, key, expiry }: UpdateContext<unknown>,
@@ -101,27 +102,14 @@ async function commit(
     found === null || pendingCommit === null
       ? compare(key, "mod", "=", found?.modRevision ?? 0)
       : compare(key, "value", "=", found.value);
-  const ttlMs = expiry?.ttlMs ?? null;
-  const ttlsMs = ttlMs === null ? [] : [ttlMs];
-  const { succeeded } = await writes.ttlLeases.writeWithLeases(
-    ttlsMs,
-    call.remainingLimits(),
-    (leaseOf, limits) => {
-      // The signal aborts if the cluster was restored or recovered. The revision in the condition
-      // could then refer to another value.
-      call.signal.throwIfAborted();
-      const lease = ttlMs === null ? (expiry?.lease ?? null) : leaseOf(ttlMs);
-      const putOperation = put(key, value, {
-        lease,
-        ignoreLease: expiry === null && found !== null,
-      });
-      const txnPromise = writes.txn(
-        { compare: [unchangedCondition], success: [putOperation] },
-        toRequestOptions(limits),
-      );
-      onSent();
-      return txnPromise;
-    },
+  // The signal aborts if the cluster was restored or recovered. The revision in the condition could
+  // then refer to another value.
+  call.signal.throwIfAborted();
+  const putOperation = put(key, value, expiry ?? { keepTtl: found !== null });
+  const txnPromise = writes.txn(
+    { compare: [unchangedCondition], success: [putOperation] },
+    toRequestOptions(call.remainingLimits()),
   );
-  return succeeded;
+  onSent();
+  return (await txnPromise).succeeded;
 }

@@ -12,7 +12,7 @@ export type RevertAction = "create" | "change" | "delete" | "skip";
  * - `lock`: the key looks like part of a lock, an election or a semaphore, because its name ends
  * with the id of its current or earlier lease.
  * - `leased`: the key has a lease that it did not have at the target revision, so it may be a lock
- * that is held.
+ * that is held. A TTL is no lease.
  * - `leaseEnded`: at the target revision the key had a lease, which has since ended.
  * - `leaseRefused`: the key cannot get its earlier lease back, because that lease can hold no more
  * keys or the user may not use it.
@@ -26,7 +26,7 @@ export interface RevertStep {
   readonly key: Uint8Array;
   /** Null unless the action is `skip`. */
   readonly reason: SkipReason | null;
-  /** The lease that a created or changed key gets back. Otherwise null. */
+  /** The lease, or the id of the expiry time, that a created or changed key gets back. Otherwise null. */
   readonly lease: LeaseId | null;
 }
 

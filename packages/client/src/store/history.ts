@@ -33,12 +33,14 @@ export interface HistoryOptions extends RequestOptions {
 /** One put or delete of a key. A delete has an empty value. */
 export interface HistoryChange extends StoredRecord {
   readonly type: "put" | "delete";
+  /** Set for a delete that happened because the key's TTL or lease ran out. */
+  readonly reason?: "expired";
   readonly revision: number;
   /** When the change was made, by the leader's clock. Null for a change from before version 0.3. */
   readonly time: Date | null;
   /**
    * Who made the change: a user's name, `(admin)` for the admin's certificate, or `(timer)`. Null if
-   * no user did, as when a lease expires.
+   * no user did, as when a key expires.
    */
   readonly user: string | null;
 }
@@ -171,11 +173,12 @@ class HistoryReader extends CancellableIterator<HistoryChange> implements Histor
   }
 }
 
-function historyChange({ kv, timeMs, user }: RecordedChange): HistoryChange {
+function historyChange({ kv, timeMs, user, reason }: RecordedChange): HistoryChange {
   return Object.assign(storedRecord(kv), {
     type: kv.version === 0 ? ("delete" as const) : ("put" as const),
     revision: kv.modRevision,
     time: timeMs === null ? null : new Date(timeMs),
     user,
+    ...(reason !== undefined && { reason }),
   });
 }

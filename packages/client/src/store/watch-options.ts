@@ -35,6 +35,8 @@ export interface WatchOptions {
 /** A change to one key. */
 export interface KeyEvent {
   readonly type: "put" | "delete";
+  /** Set for a delete that happened because the key's TTL or lease ran out. */
+  readonly reason?: "expired";
   /** For a delete, only `key` and `modRevision` are set. The other fields are 0 or empty. */
   readonly kv: StoredRecord;
   /**

@@ -3,14 +3,7 @@ import type { RequestOptions, WriteOptions } from "../connection/client-options.
 import type { PutChoices } from "./operations.ts";
 import type { StoredRecord } from "../values/stored-record.ts";
 
-export interface PutOptions extends WriteOptions, PutChoices {
-  /**
-   * The cluster deletes the key this many ms from now, unless it is overwritten first. At least
-   * 2,000. Default: it stays until it is deleted. To change only the TTL, put an empty value with
-   * `ignoreValue`.
-   */
-  readonly ttlMs?: number | null;
-}
+export interface PutOptions extends WriteOptions, PutChoices {}
 
 export interface DeleteOptions extends WriteOptions {
   /** Return the deleted record. */
@@ -30,7 +23,7 @@ export interface DeleteRangeResult extends WritePosition {
 }
 
 export interface ConditionalPutOptions
-  extends RequestOptions, Pick<PutOptions, "lease" | "ttlMs"> {}
+  extends RequestOptions, Pick<PutOptions, "lease" | "ttlMs" | "keepTtl"> {}
 
 /** The result of a conditional put. */
 export interface ConditionalPutResult extends WritePosition {

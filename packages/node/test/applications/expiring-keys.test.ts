@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { ALL_KEYS, op } from "@quorate/client/lib";
+import { ALL_KEYS, compare, op } from "@quorate/client/lib";
 import { type Scene, test } from "./scene.ts";
 
 async function setUp(scene: Scene) {
@@ -14,6 +14,7 @@ test("ttlMs: keys from every kind of put expire on time, even after their client
   const { client, other, keys } = await setUp(scene);
   const ttl = { ttlMs: 3000 };
   const { revision } = await scene.until(client.put("c", ""));
+  await scene.until(client.put("i", "1"));
   await scene.until(
     Promise.all([
       client.put("a", "", ttl),
@@ -21,15 +22,20 @@ test("ttlMs: keys from every kind of put expire on time, even after their client
       client.putIfUnchanged("c", "", revision, ttl),
       client.namespace("d/").json().put("e", 1, ttl),
       client.transact((tx) => tx.put("f", "", ttl)),
+      client.txn({ success: [op.txn({ success: [op.put("g", "", ttl)] })] }),
+      client.txn({ compare: [compare("x", "version", ">", 0)], failure: [op.increment("h", ttl)] }),
+      client.increment("i", ttl),
+      client.json().update("j", () => 1, ttl),
       client.put("stays", ""),
     ]),
   );
   await client.close();
+  assert.deepEqual(await scene.until(other.leases()), []);
   const leftMs = (await scene.until(other.expiresInMs("a"))) ?? 0;
   assert.ok(leftMs > 2900 && leftMs <= 3000, String(leftMs));
   assert.equal(await scene.until(other.expiresInMs("stays")), Infinity);
   await scene.runFor(2800);
-  assert.deepEqual(await keys(), ["a", "b", "c", "d/e", "f", "stays"]);
+  assert.deepEqual(await keys(), ["a", "b", "c", "d/e", "f", "g", "h", "i", "j", "stays"]);
   await scene.runFor(600);
   assert.deepEqual(await keys(), ["stays"]);
   assert.equal(await scene.until(other.expiresInMs("a")), null);
@@ -52,67 +58,6 @@ test("ttlMs: overwriting a key replaces its TTL, and a failed conditional put le
   assert.deepEqual(await keys(), ["longer", "plain", "touched"]);
 });
 
-test("ttlMs: many puts with similar TTLs share a few leases, and no key expires early", async (scene) => {
-  const { client } = await setUp(scene);
-  const churn = async (at: number): Promise<void> => {
-    const ttlMs = 3_600_000 + scene.random.below(200_000);
-    const space = client.namespace(`${at}/`);
-    const dueMs = scene.nowMs + ttlMs;
-    await space.put("k", "", { ttlMs });
-    const lateMs = ((await space.expiresInMs("k")) ?? 0) + scene.nowMs - dueMs;
-    assert.ok(lateMs > -20 && lateMs < ttlMs * 0.02, String(lateMs));
-    await space.delete("k");
-  };
-  for (const round of [0, 1, 2]) {
-    await scene.until(Promise.all(Array.from({ length: 50 }, (_, at) => churn(50 * round + at))));
-  }
-  assert.ok((await scene.until(client.leases())).length <= 10);
-});
-
-test("ttlMs: a client that dies at any point during a put leaves no permanent key", async (scene) => {
-  const { cluster, keys } = await setUp(scene);
-  for (let step = 0; step < 20; step++) {
-    const program = scene.program(`dying${step}`, { endpoints: cluster.endpoints });
-    program.client.put(`k${step}`, "", { ttlMs: 2000 }).catch(() => undefined);
-    await scene.runFor(step);
-    program.pause();
-  }
-  const written = (await keys()).length;
-  assert.ok(written > 0 && written < 20, `the deaths must span the put: ${written}`);
-  await scene.runFor(3000);
-  assert.deepEqual(await keys(), []);
-});
-
-test("ttlMs: a put gets a new lease if the shared lease was revoked or the machine was suspended", async (scene) => {
-  const { program, client, other } = await setUp(scene);
-  const ttl = { ttlMs: 36_000_000 };
-  for (const key of ["a", "b", "c"]) await scene.until(client.put(key, "", ttl));
-  for (const lease of await scene.until(other.leases())) {
-    await scene.until(other.revokeLease(lease, { force: true }));
-  }
-  for (const key of ["a", "b", "c"]) await scene.until(client.put(key, "", ttl));
-  const resume = program.pause(true);
-  await scene.runFor(5000);
-  resume();
-  await scene.until(client.put("d", "", ttl));
-  const [c, d] = (await scene.until(other.list({ from: "c" }))).kvs;
-  assert.notEqual(c?.lease, d?.lease);
-});
-
-test("when several puts with a TTL wait for the same lease grant, a timeout of one put does not fail the others", async (scene) => {
-  const { cluster, client, keys } = await setUp(scene);
-  await scene.until(client.put("a", "", { ttlMs: 36_000_000 }));
-  cluster.servers[0]?.stallDisk(500);
-  const hurried = client.put("b", "", { ttlMs: 36_000_000, timeoutMs: 100 });
-  const impatient = client.put("c", "", { ttlMs: 36_000_000, timeoutMs: 50 });
-  const patient = client.put("d", "", { ttlMs: 36_000_000 });
-  const failures = [hurried, impatient].map((put) =>
-    assert.rejects(put, { code: "timeout", outcome: "notApplied" }),
-  );
-  await scene.until(Promise.all([...failures, patient]));
-  assert.deepEqual(await keys(), ["a", "d"]);
-});
-
 test("ttlMs: an invalid TTL, or a TTL combined with a lease, is rejected before anything is sent", async (scene) => {
   const { client, other } = await setUp(scene);
   for (const ttlMs of [60, 1999, 0, -1, NaN, Infinity, "5000" as never]) {
@@ -125,28 +70,132 @@ test("ttlMs: an invalid TTL, or a TTL combined with a lease, is rejected before 
   await assert.rejects(client.put("k", "", { ttlMs: 2000, ignoreLease: true }), {
     code: "invalid",
   });
-  assert.throws(() => op.put("k", "", { ttlMs: 2000 } as never), {
+  assert.throws(() => op.put("k", "", { ttlMs: 2000, keepTtl: true }), {
     code: "invalid",
     message: /ttlMs/u,
   });
   assert.deepEqual(await scene.until(other.leases()), []);
 });
 
-test("ttlMs: neither the first lease of a window nor its shared one can be revoked or renewed", async (scene) => {
-  const { client, other, keys } = await setUp(scene);
+test("ttlMs: a transaction that also names an ended lease fails, and takes no lease", async (scene) => {
+  const { client } = await setUp(scene);
+  const success = [op.put("a", "", { ttlMs: 60_000 }), op.put("b", "", { lease: "1f" })];
+  await scene.until(assert.rejects(client.txn({ success }), { code: "leaseNotFound" }));
+  assert.deepEqual(await scene.until(client.leases()), []);
+});
+
+test("expiresAtMs: every way to read a key shows its time, and none for a permanent or leased key", async (scene) => {
+  const { client } = await setUp(scene);
   const play = async (): Promise<void> => {
-    for (const key of ["a", "b", "c"]) await client.put(key, "", { ttlMs: 3_600_000 });
-    const refusal = { code: "invalid", outcome: "notApplied", message: /delete the key/u };
-    const leases = await other.leases();
-    assert.equal(leases.length, 2);
-    for (const leaseId of leases) {
-      await assert.rejects(other.revokeLease(leaseId), refusal);
-      await assert.rejects(other.namespace("n/").keepLeaseAlive({ id: leaseId }), refusal);
-      await assert.rejects(other.grantLease(5000, { leaseId }), refusal);
-      assert.notEqual((await other.timeToLive(leaseId)).ttlMs, null);
+    await client.put("n/ttl", "1", { ttlMs: 60_000 });
+    await client.put("n/leased", "1", { lease: await client.grantLease(60_000) });
+    await client.put("n/plain", "1");
+    const space = client.namespace("n/");
+    await using mirror = await space.mirror(ALL_KEYS);
+    const readings = async (key: string) => [
+      (await space.get(key)).found,
+      (await space.list(key)).kvs[0],
+      (await space.json().get(key)).found,
+      (await space.history(key).next()).value,
+      (await space.putIfAbsent(key, "")).found,
+      await space.transact(async (tx) => (await tx.get(key)).found),
+      mirror.get(key),
+    ];
+    const [time, ...others] = (await readings("ttl")).map((record) => record?.expiresAtMs);
+    const writtenAt = (await space.history("ttl").next()).value?.time?.getTime() ?? NaN;
+    assert.ok(Math.abs((time ?? NaN) - writtenAt - 60_000) < 100, `${time} for ${writtenAt}`);
+    assert.deepEqual(new Set(others), new Set([time]));
+    for (const record of [...(await readings("plain")), ...(await readings("leased"))]) {
+      assert.ok(!("expiresAtMs" in (record ?? assert.fail("no record"))));
     }
-    await other.revokeLease((await other.list("a")).kvs[0]?.lease ?? "", { force: true });
   };
   await scene.until(play());
-  assert.deepEqual(await keys(), ["b", "c"]);
+});
+
+test("keepTtl: every kind of put keeps the exact time, and none creates a missing key", async (scene) => {
+  const { client, keys } = await setUp(scene);
+  const keep = { keepTtl: true };
+  const puts = [
+    (key: string) => client.put(key, "1", keep),
+    async (key: string) => client.putIfUnchanged(key, "2", (await client.get(key)).found, keep),
+    (key: string) => client.txn({ success: [op.put(key, "3", keep)] }),
+    (key: string) => client.transact((tx) => tx.put(key, "4", keep)),
+    (key: string) => client.json().put(key, 5, keep),
+    (key: string) => client.json().update(key, () => 6, keep),
+  ];
+  const play = async (): Promise<void> => {
+    await client.put("k", "0", { ttlMs: 60_000 });
+    const time = (await client.get("k")).found?.expiresAtMs ?? assert.fail("no time");
+    for (const [at, put] of puts.entries()) {
+      await put("k");
+      const { found } = await client.get("k");
+      assert.deepEqual([found?.text(), found?.expiresAtMs], [String(at + 1), time]);
+      await assert.rejects(put("missing"), { code: "keyNotFound" });
+    }
+    await assert.rejects(client.increment("missing", keep as never), { code: "invalid" });
+    await assert.rejects(client.put("missing", "", { expiresAtMs: time } as never), /ttlMs/u);
+  };
+  await scene.until(play());
+  assert.deepEqual(await keys(), ["k"]);
+});
+
+test("reason: every stream of changes tells an expiry from a delete", async (scene) => {
+  const { client } = await setUp(scene);
+  const options = { noPut: true };
+  // The first two watches get the same message from the node.
+  const watches = [client, client, client.namespace("c/")].map((space) =>
+    space.watch(ALL_KEYS, options),
+  );
+  const jsonWatch = client.json().watch(ALL_KEYS, options);
+  const play = async (): Promise<unknown[][]> => {
+    await Promise.all([...watches, jsonWatch].map(({ opened }) => opened));
+    await client.put("c/deleted", "1", { ttlMs: 60_000 });
+    await client.put("c/timed", "1", { ttlMs: 2000 });
+    await client.put("c/unrenewed", "1", {
+      lease: await client.grantLease(4000, { keepAlive: false }),
+    });
+    await using mirror = await client.mirror(ALL_KEYS);
+    const streams = [...watches, jsonWatch, mirror.changes()];
+    await client.delete("c/deleted");
+    const reasonsOf = async (stream: AsyncIterable<{ readonly events: readonly object[] }>) => {
+      const reasons: unknown[] = [];
+      for await (const { events } of stream) {
+        reasons.push(...events.map((event) => ("reason" in event ? event.reason : "none")));
+        if (reasons.length === 3) break;
+      }
+      return reasons;
+    };
+    const seen = await Promise.all(streams.map(reasonsOf));
+    const history = await Array.fromAsync(client.namespace("c/").history(ALL_KEYS, { limit: 3 }));
+    return [...seen, history.map(({ reason }) => reason ?? "none").toReversed()];
+  };
+  const expected = Array.from({ length: 6 }, () => ["none", "expired", "expired"]);
+  assert.deepEqual(await scene.until(play()), expected);
+});
+
+test("revert: a key gets its old time back, and an old version whose time has passed counts as absent", async (scene) => {
+  const { client } = await setUp(scene);
+  const state = async () =>
+    (await client.list(ALL_KEYS)).kvs.map((kv) => [kv.keyText(), kv.text(), kv.expiresAtMs]);
+  const prepare = async () => {
+    for (const key of ["deleted", "permanent", "prolonged"]) {
+      await client.put(key, "old", { ttlMs: 60_000 });
+    }
+    await client.put("setting", "old");
+    const kept = await state();
+    await client.put("ended", "old", { ttlMs: 2000 });
+    const { revision } = await client.put("reused", "old", { ttlMs: 2000 });
+    await client.delete("deleted");
+    for (const key of ["permanent", "reused"]) await client.put(key, "new");
+    for (const key of ["new", "prolonged", "setting"]) {
+      await client.put(key, "new", { ttlMs: 600_000 });
+    }
+    return { kept, toRevision: revision };
+  };
+  const { kept, toRevision } = await scene.until(prepare());
+  await scene.runFor(3000);
+  // The simulated cluster's date is far from this machine's, which therefore cannot have decided.
+  const result = await scene.until(client.revert(ALL_KEYS, { toRevision }));
+  assert.partialDeepStrictEqual(result, { created: 1, changed: 3, deleted: 2, skipped: 0 });
+  assert.deepEqual(await scene.until(state()), kept);
 });

@@ -41,27 +41,6 @@ test("increment: a program's own lease is only for a new key, so revoking it del
   assert.equal(await scene.until(client.increment("n")), 12);
 });
 
-test("ttlMs: a client that closes revokes the leases that got no key, and no others", async (scene) => {
-  const { endpoints } = await scene.cluster();
-  const options = { ttlMs: 3_600_000 };
-  for (const round of [1, 2, 3]) {
-    const { client } = scene.program(`app${round}`, { endpoints });
-    for (let count = 0; count < 3; count++) await scene.until(client.increment("n", options));
-    await scene.until(client.putIfAbsent("once", "", { ttlMs: 600_000 }));
-    // Its lease is shared with increments that did not use it.
-    const inFlight = round === 3 ? client.increment("last", options).catch(() => null) : null;
-    await scene.runFor(0.01);
-    await scene.until(Promise.all([client.close(), inFlight]));
-  }
-  const { client } = scene.program("reader", { endpoints });
-  const { kvs } = await scene.until(client.list({ prefix: "" }));
-  assert.deepEqual(
-    kvs.map((kv) => `${kv.keyText()}=${kv.text()}`),
-    ["last=1", "n=9", "once="],
-  );
-  assert.equal((await scene.until(client.leases())).length, 3);
-});
-
 test("increment: refuses a text and options that it cannot honour", async (scene) => {
   const client = await connect(scene);
   await scene.until(client.put("name", "ann"));
@@ -75,6 +54,6 @@ test("increment: refuses a text and options that it cannot honour", async (scene
     await assert.rejects(scene.until(client.increment("k", options as never)), refused);
     assert.throws(() => op.increment("k", options as never), refused);
   }
-  assert.throws(() => op.increment("k", { ttlMs: 5000 } as never), refused);
+  assert.throws(() => op.increment("k", { ttlMs: 5000, lease: "1f" }), refused);
   assert.equal((await scene.until(client.get("k"))).found, null);
 });

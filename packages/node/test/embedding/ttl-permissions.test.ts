@@ -10,10 +10,9 @@ import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { issueUserCertificate, parseClusterKey } from "@quorate/wire/pki";
 import { startCluster } from "../../src/embedding/index.ts";
 
-/** Its window lasts for months, so the puts of a test share a lease. */
-const TTL = { ttlMs: 1e12 };
+const TTL = { ttlMs: 3_600_000 };
 
-test("a user can still put keys with a TTL after losing access to the lease that their earlier TTL keys share", async (t) => {
+test("a TTL needs no rights to the other keys that end with it, unlike a lease", async (t) => {
   await using cluster = await startCluster({ size: 1, secure: true });
   const { endpoints } = cluster;
   const platform = steppedPlatform();
@@ -35,22 +34,21 @@ test("a user can still put keys with a TTL after losing access to the lease that
   writeFileSync(path, serializeCredentials({ clusterId, endpoints, ca, certificate: cert, key }));
   await using shop = clientOf(path);
 
-  for (const name of ["carts/a", "orders/a", "orders/b"]) await shop.put(name, "", TTL);
+  const { id: lease } = await shop.grantLease(TTL.ttlMs, { keepAlive: false });
+  await shop.put("orders/a", "", { lease });
+  await shop.put("orders/b", "", TTL);
   await admin.auth.revokePermission("shop", { prefix: "orders/" });
-  const lease = (await admin.list("orders/a")).kvs[0]?.lease ?? assert.fail();
+  const sameTime = (await admin.list("orders/b")).kvs[0]?.lease ?? assert.fail();
   // Released clients look for the lease in the message.
   const message = new RegExp(`^user shop has no permission to use lease ${lease}`, "u");
   await assert.rejects(shop.put("carts/x", "", { lease }), { reason: "leaseDenied", message });
   await Promise.all([
+    shop.put("carts/a", "", { lease: sameTime }),
     shop.put("carts/b", "", TTL),
+    shop.increment("carts/n", TTL),
     shop.json().update("carts/c", () => 1, TTL),
     shop.transact((tx) => tx.put("carts/d", "", TTL)),
   ]);
-
-  // A put that is itself denied must not take a new lease each time.
-  const { length } = await admin.leases();
-  for (let round = 0; round < 5; round++) {
-    await assert.rejects(shop.put("orders/c", "", TTL), { code: "permissionDenied" });
-  }
-  assert.ok((await admin.leases()).length <= length + 2);
+  await assert.rejects(shop.put("orders/c", "", TTL), { code: "permissionDenied" });
+  assert.deepEqual(await admin.leases(), [lease]);
 });

@@ -7,7 +7,7 @@ import { GENEROUS_MS } from "@quorate/testkit/eventually";
 import { startEtcdCluster } from "./etcd-cluster.ts";
 import { get, responsesOf } from "./kv-calls.ts";
 
-test("etcd leases: one that ttlMs made is not revoked or renewed, and no client can choose such an id", async (context) => {
+test("etcd leases: one that keys with a TTL share is not revoked or renewed, and no client can choose such an id", async (context) => {
   const cluster = await startEtcdCluster({ size: 1 });
   const client = new EtcdClient(cluster.endpoints[0] ?? "");
   const native = new QuorateClient({ endpoints: cluster.nativeEndpoints, timeoutMs: GENEROUS_MS });
@@ -16,7 +16,11 @@ test("etcd leases: one that ttlMs made is not revoked or renewed, and no client 
     await native.close();
     await cluster.stop();
   });
-  await native.put("session", "", { ttlMs: 3_600_000 });
+  const lease = await native.grantLease(3_600_000, {
+    leaseId: asTtlLeaseId("2"),
+    keepAlive: false,
+  });
+  await native.put("session", "", { lease });
   const id = (await get(client, "session"))?.lease ?? assert.fail("no lease");
   const refusal = { code: Code.invalidArgument };
   await assert.rejects(client.call("LeaseRevoke", { id }), refusal);

@@ -104,10 +104,10 @@ test("key reads: a write to a module's key waits for a slow command, and no othe
   assert.deepEqual([doneCount, await read("k/a")], [3, undefined]);
 });
 
-test("key reads: the end of a TTL waits for a command that has read its key, and other keys expire meanwhile", async (scene) => {
+test("key reads: the end of a TTL waits for a command that has read its key, and keys that are due before it expire meanwhile", async (scene) => {
   const { app, client, run, read } = await startKeysCluster(scene);
-  await scene.until(client.put("k/client", "x", { ttlMs: 2000 }));
   await scene.until(client.put("other", "x", { ttlMs: 2000 }));
+  await scene.until(client.put("k/client", "x", { ttlMs: 2000 }));
   await run(["put", "k/command", "x", { ttlMs: 2000 }]);
   const slow = app.apply("slow", [
     ["get", "k/client"],

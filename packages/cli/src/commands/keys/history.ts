@@ -130,6 +130,7 @@ async function printDiffsOrJson(
       time: change.time?.toISOString() ?? null,
       user: change.user,
       type: change.type,
+      ...(change.reason === undefined ? {} : { reason: change.reason }),
       kv: change.type === "put" ? recordFields(change) : { key: jsonBytes(change.key) },
       ...(client === null
         ? {}
@@ -190,10 +191,11 @@ function diffLines(printer: Printer, change: HistoryChange, previous: PreviousRe
 
 function changeCells(
   printer: Printer,
-  { revision, time, user, type, key }: HistoryChange,
+  { revision, time, user, type, key, reason }: HistoryChange,
 ): string[] {
   const when = time === null ? "-" : formatTime(time);
-  return [String(revision), when, visibleText(user ?? "-"), type, displayBytes(printer, key)];
+  const who = user ?? (reason === undefined ? "-" : `(${reason})`);
+  return [String(revision), when, visibleText(who), type, displayBytes(printer, key)];
 }
 
 function displayBytes({ isHex }: Printer, bytes: Uint8Array): string {

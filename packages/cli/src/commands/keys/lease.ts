@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { type LeaseId, RequestError } from "@quorate/client/lib";
-import { isTtlLeaseId } from "@quorate/wire";
+import { expiryOfId, isTtlLeaseId } from "@quorate/wire";
 import type { Command } from "commander";
 
 import type { CommandLine } from "../../input/command-line.ts";
@@ -32,6 +32,7 @@ Examples:
   quorate lease revoke 5f3a9c                    end it now
 
 TTLs run on the cluster's own clock, so a change of leader does not reset them.
+A key that nobody renews needs no lease: use put --ttl.
 `;
 
 /** A lease is renewed after this fraction of its TTL. */
@@ -54,7 +55,9 @@ async function keepAlive(
   { once }: { readonly once: boolean },
 ): Promise<void> {
   const { printer } = context;
-  refuseTtlLease(id, ["quorate put KEY --ignore-value --ttl DURATION   (gives one key a new TTL)"]);
+  const remedy = "quorate put KEY --ignore-value --ttl DURATION   (gives one key a new TTL)";
+  refuseExpiryTime(id, remedy);
+  refuseTtlLease(id, [remedy]);
   await sendRequest(context, { isWrite: true }, async (client) => {
     let ttlMs = await client.keepLeaseAlive(id);
     if (once && ttlMs === null) throw leaseNotFoundError(id);
@@ -102,10 +105,24 @@ function leaseNotFoundError(id: LeaseId): CommandError {
   );
 }
 
+/** The cluster refuses such an id too, but cannot name the command to use instead. */
+function refuseExpiryTime(id: LeaseId, remedy: string): void {
+  const expiresAtMs = expiryOfId(id);
+  if (expiresAtMs === null) return;
+  throw new CommandError(
+    "failed",
+    `${id} is not a lease, but the expiry time of a key with a TTL`,
+    {
+      why: [`it stands for ${new Date(expiresAtMs).toISOString()}`],
+      try: [remedy],
+    },
+  );
+}
+
 /** The library refuses these leases too, but cannot name the commands to use instead. */
 function refuseTtlLease(id: LeaseId, remedies: readonly string[]): void {
   if (!isTtlLeaseId(id)) return;
-  throw new CommandError("failed", `lease ${id} is shared by keys that were put with ttlMs`, {
+  throw new CommandError("failed", `lease ${id} is shared by keys that were put with a TTL`, {
     why: ["whatever happens to it happens to all of them"],
     try: remedies,
   });
@@ -117,6 +134,7 @@ async function revoke(
   { force }: { readonly force: boolean },
 ): Promise<void> {
   const { printer } = context;
+  refuseExpiryTime(id, "quorate del KEY   (deletes the key now)");
   if (!force) {
     refuseTtlLease(id, [
       "quorate del KEY   (deletes one key)",
@@ -187,7 +205,7 @@ export function addLeaseCommand({ program, runAction }: CommandLine): void {
       runAction((context) => keepAlive(context, id, flags)),
     );
   addSubcommandWithLeaseId("revoke", "end a lease and delete its keys")
-    .option("--force", "even a lease that keys share, because a program put them with ttlMs", false)
+    .option("--force", "even a lease that keys with a TTL share since before an upgrade", false)
     .action((id: LeaseId, flags: { readonly force: boolean }) =>
       runAction((context) => revoke(context, id, flags)),
     );

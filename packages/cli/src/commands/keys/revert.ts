@@ -7,6 +7,7 @@ import {
   type RevertSummary,
   type SkipReason,
 } from "@quorate/client/lib";
+import { expiryOfId } from "@quorate/wire";
 import { counted, textOfBytes, visibleText } from "@quorate/wire/text";
 
 import type { CommandLine } from "../../input/command-line.ts";
@@ -39,6 +40,7 @@ Examples:
 The old values are written as new revisions, so a revert can itself be reverted. Locks, elections,
 keys with a new lease and keys whose lease has ended are skipped. So is a key of the preview that
 changes before it is written, and the command then exits 7.
+A key that had a TTL gets its old expiry time back. If that has passed, it counts as absent.
 More than 100 keys, or 256 KiB, are written in parts, not atomically.
 After an interruption, run the command again with the --to-rev that it printed.
 `;
@@ -318,9 +320,14 @@ function printFirstSteps(printer: Printer, steps: Iterable<RevertStep>, count: n
   printer.line(`       and ${count - SHOWN_KEYS_MAX} more (--dry-run lists all)`);
 }
 
+function leaseSuffix(lease: RevertStep["lease"]): string {
+  const expiresAtMs = expiryOfId(lease);
+  if (expiresAtMs !== null) return `   (expires at ${new Date(expiresAtMs).toISOString()})`;
+  return lease === null ? "" : `   (with its lease ${lease})`;
+}
+
 function stepLine({ action, key, reason, lease }: RevertStep): string {
-  const leaseSuffix = lease === null ? "" : `   (with its lease ${lease})`;
-  const suffix = reason === null ? leaseSuffix : `   (${SKIP_REASON_TEXTS[reason]})`;
+  const suffix = reason === null ? leaseSuffix(lease) : `   (${SKIP_REASON_TEXTS[reason]})`;
   return `${action.padEnd(7)}${visibleText(textOfBytes(key))}${suffix}`;
 }
 

@@ -30,7 +30,7 @@ Examples:
 There are three parts, each ended by an empty line: conditions, requests to run if all conditions
 hold, and requests to run otherwise. A condition compares version, create, mod, value or lease
 using =, !=, < or >. If the second part is empty, the third must end with its empty line.
-Requests are get, put, del and incr, with their usual flags except --ttl. Double quotes allow
+Requests are get, put, del and incr, with their usual flags. Double quotes allow
 escapes: "\\n", "\\xfc".
 
 Exit code 7: a condition was false, and the failure requests were applied.

@@ -32,7 +32,8 @@ key and value. --prev-kv adds the previous key and value after the type.
 A command runs once per change, with the value on standard input and the key, if it is text, in
 QUORATE_WATCH_KEY. As in etcdctl, it also gets ETCD_WATCH_REVISION and, as quoted Go strings,
 ETCD_WATCH_EVENT_TYPE ("PUT" or "DELETE"), ETCD_WATCH_KEY and ETCD_WATCH_VALUE.
-For a deletion, its input is empty. The watch stops if the command fails.
+For a deletion, its input is empty. If the key's TTL or lease ran out, QUORATE_WATCH_REASON is
+"expired", and so is the field "reason" of -o json. The watch stops if the command fails.
 `;
 
 interface WatchFlags extends RangeFlags {
@@ -123,7 +124,7 @@ async function runForEvent(
   });
 }
 
-function eventEnvironment({ type, kv }: KeyEvent, revision: number): Environment {
+function eventEnvironment({ type, kv, reason }: KeyEvent, revision: number): Environment {
   const value = quoteGoString(kv.value);
   const isText = isUtf8(kv.key) && !kv.key.includes(0);
   return {
@@ -131,6 +132,8 @@ function eventEnvironment({ type, kv }: KeyEvent, revision: number): Environment
     ETCD_WATCH_EVENT_TYPE: `"${type.toUpperCase()}"`,
     ETCD_WATCH_KEY: quoteGoString(kv.key),
     ...(Buffer.byteLength(value) <= ENV_VARIABLE_MAX_BYTES ? { ETCD_WATCH_VALUE: value } : {}),
+    // Set for every event, so that a command cannot inherit the reason from an outer watch.
+    QUORATE_WATCH_REASON: reason ?? "",
     ...(isText ? { QUORATE_WATCH_KEY: Buffer.from(kv.key).toString("utf8") } : {}),
   };
 }

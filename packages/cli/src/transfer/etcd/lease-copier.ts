@@ -1,7 +1,7 @@
 import { isTtlLeaseId, type LeaseId } from "@quorate/wire";
-import type { QuorateClient } from "@quorate/client/lib";
+import { abandonLease, type QuorateClient, RequestError } from "@quorate/client/lib";
 
-import { END_TOLERANCE_MS, restoreLease } from "../restore-lease.ts";
+import { END_TOLERANCE_MS } from "../import-expiry.ts";
 import type { EtcdSource } from "./etcd-source.ts";
 
 const IN_FLIGHT_MAX = 32;
@@ -45,5 +45,23 @@ export class LeaseCopier {
       const leftMs = (await this.#client.timeToLive(id)).ttlMs ?? 0;
       if (leftMs + END_TOLERANCE_MS < ttlMs) await this.#client.keepLeaseAlive(id);
     }
+  }
+}
+
+/**
+ * Grants a lease under a given id, and leaves it to expire. Resolves with false if it already
+ * exists. It then stays as it is, so that repeating an import changes nothing.
+ */
+async function restoreLease(
+  client: QuorateClient,
+  leaseId: LeaseId,
+  ttlMs: number,
+): Promise<boolean> {
+  try {
+    abandonLease(await client.grantLease(ttlMs, { leaseId, keepAlive: false }));
+    return true;
+  } catch (error) {
+    if (error instanceof RequestError && error.code === "leaseExists") return false;
+    throw error;
   }
 }

@@ -1,7 +1,7 @@
 import { type QuorateClient, RequestError, type StoredRecord } from "@quorate/client/lib";
 
 import type { KeyWithLineNumber } from "./read-keys.ts";
-import type { ImportLeases } from "./restore-lease.ts";
+import type { ImportExpiry } from "./import-expiry.ts";
 
 /**
  * Limits the range read that looks up a batch of keys: it may return this many records for each key
@@ -16,8 +16,8 @@ export interface CompareOptions {
   readonly diff: boolean;
 }
 
-/** A key to write, and what the store has for it. */
-export interface PendingPut {
+/** A key to put or delete, and what the store has for it. */
+export interface PendingWrite {
   readonly key: KeyWithLineNumber;
   /** Absent if the key does not exist. */
   readonly stored?: Pick<StoredRecord, "modRevision" | "lease"> & {
@@ -26,23 +26,54 @@ export interface PendingPut {
     readonly value: Uint8Array | null;
   };
   readonly keepsLease?: boolean;
+  readonly isDelete?: boolean;
 }
 
-/**
- * Compares a batch of keys to import with the store. Returns the keys that are missing or need to
- * be overwritten, and whether any key of the batch already exists.
- */
-export async function findPendingPuts(
+/** What a batch of lines comes to. Lines that are in neither list match the store already. */
+export interface BatchPlan {
+  readonly pending: readonly PendingWrite[];
+  /** The lines whose time has passed, and that delete nothing. */
+  readonly expired: readonly KeyWithLineNumber[];
+  /** Whether any key of the batch exists. */
+  readonly someExist: boolean;
+}
+
+/** Compares a batch of lines, whose keys must differ, with the store. */
+export async function planBatch(
   client: QuorateClient,
   keys: readonly KeyWithLineNumber[],
-  leases: ImportLeases,
+  expiry: ImportExpiry,
   options: CompareOptions,
-): Promise<{ readonly pending: PendingPut[]; readonly someExist: boolean }> {
+): Promise<BatchPlan> {
+  const diff = await readStored(client, keys, options.diff);
+  const pending: PendingWrite[] = [];
+  const expired: KeyWithLineNumber[] = [];
+  const planWrite = async (write: PendingWrite): Promise<void> => {
+    const { key, stored } = write;
+    const effect = await expiry.effectOf(key);
+    if (effect === "delete" && stored !== undefined) pending.push({ ...write, isDelete: true });
+    else if (effect !== "put") expired.push(key);
+    else if (stored === undefined) pending.push(write);
+    else if (!options.ifAbsent) {
+      const keepsLease = await expiry.suits(stored.lease, key);
+      if (!keepsLease || !stored.hasSameValue) pending.push({ ...write, keepsLease });
+    }
+  };
+  await Promise.all([...diff.existing, ...diff.unseen.map((key) => ({ key }))].map(planWrite));
+  pending.sort((one, other) => one.key.line - other.key.line);
+  return { pending, expired, someExist: diff.existing.length > 0 };
+}
+
+async function readStored(
+  client: QuorateClient,
+  keys: readonly KeyWithLineNumber[],
+  keepsValues: boolean,
+): Promise<BatchDiff> {
+  const diff = new BatchDiff(keys, keepsValues);
   const inOrder = keys.toSorted((one, other) => Buffer.compare(one.key, other.key));
   const last = inOrder.at(-1);
-  if (last === undefined) return { pending: [], someExist: false };
+  if (last === undefined) return diff;
   const [first = last] = inOrder;
-  const diff = new BatchDiff(keys, options.diff);
   // The keys are usually adjacent in the store too, so one range read finds them. The range's end
   // is exclusive, so the last key is read separately.
   const limit = SCANNED_RECORDS_PER_KEY_MAX * keys.length;
@@ -56,14 +87,7 @@ export async function findPendingPuts(
       for (const stored of kvs) diff.compareWithStored(stored);
     }),
   );
-  const existing = await Promise.all(
-    (options.ifAbsent ? [] : diff.existing).map(async (put) => {
-      const keepsLease = await leases.suits(put.stored.lease, put.key);
-      return keepsLease && put.stored.hasSameValue ? [] : [{ ...put, keepsLease }];
-    }),
-  );
-  const pending = [...existing.flat(), ...diff.unseen.map((key) => ({ key }))];
-  return { pending, someExist: diff.existing.length > 0 };
+  return diff;
 }
 
 /** Returns the number of records, or Infinity if the user may not read the whole range. */
@@ -87,7 +111,7 @@ async function compareRange(
 
 /** Compares a batch's keys with the stored records, as those are read. */
 class BatchDiff {
-  readonly existing: Required<Omit<PendingPut, "keepsLease">>[] = [];
+  readonly existing: PendingWrite[] = [];
   readonly #keepsValues: boolean;
   readonly #unseen: Map<string, KeyWithLineNumber>;
 
