@@ -127,9 +127,13 @@ function isFolded(logs: readonly GridLog[], index: number): boolean {
     const entry = index > log.snapshotIndex ? log.entryAt(index) : null;
     return entry === null ? [] : [{ log, entry }];
   });
+  // A node that joined later cannot tell that its first configuration changed no member.
+  const mayBeBookkeeping = (entry: SceneEntry): boolean =>
+    isBookkeepingEntry(entry) || entry.kind === "members";
   return (
     new Set(held.map(({ entry }) => entry.term)).size === 1 &&
-    held.every(({ log, entry }) => isBookkeepingEntry(entry) && !isConflict(log, entry))
+    held.some(({ entry }) => isBookkeepingEntry(entry)) &&
+    held.every(({ log, entry }) => mayBeBookkeeping(entry) && !isConflict(log, entry))
   );
 }
 
