@@ -1,4 +1,5 @@
 import { type NodeInspector, type QuorateClient, RequestError } from "@quorate/client/lib";
+import type { NodeStatus } from "@quorate/wire";
 
 import { relayEndpoint, statusOf } from "../cluster/health/node-health.ts";
 import type { ClusterReport } from "../cluster/health/report-types.ts";
@@ -33,14 +34,29 @@ export async function measureClockOffset(node: NodeInspector): Promise<NodeTimin
   return best;
 }
 
-/** A warning if the nodes' clocks differ, because a timer then moves with each change of leader. */
+/** What depends on the members' wall clocks now. */
+export function clockDependents(leader: NodeStatus | null): string[] {
+  const hasTimers = (leader?.stateMachineActivity?.timers ?? 0) > 0;
+  return [
+    ...(hasTimers ? ["timers follow the leader's clock"] : []),
+    ...((leader?.expiringKeys ?? 0) > 0 ? ["keys expire by the majority's clock"] : []),
+  ];
+}
+
+/**
+ * A warning if the nodes' clocks differ. A timer then moves with each change of leader, and keys
+ * expire late once another member is missing.
+ */
 export async function warnOfClocks(
   client: QuorateClient,
   { nodes }: ClusterReport,
+  dependents: readonly string[],
 ): Promise<string[]> {
   const readings = nodes
     .filter((node) => statusOf(node) !== null && relayEndpoint(node) === null)
     .map(async ({ address }) => ({ clock: await measureClockOffset(client.inspect(address)) }));
   const { text, advice } = checkClocks(await Promise.all(readings));
-  return advice === null ? [] : [`Timers follow the leader's clock, and ${text}: quorate doctor`];
+  if (advice === null) return [];
+  const warning = `${dependents.join(", ")}, and ${text}: quorate doctor`;
+  return [warning.charAt(0).toUpperCase() + warning.slice(1)];
 }

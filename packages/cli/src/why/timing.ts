@@ -184,6 +184,6 @@ export function checkClocks(nodes: readonly Pick<NodeTiming, "clock">[]): Timing
     advice:
       minSkewMs <= CLOCK_SKEW_MAX_MS
         ? null
-        : "synchronise them (NTP): a state machine's timers follow the leader's clock, and the order of events in logs depends on them too",
+        : "synchronise them (NTP): keys expire by them, a state machine's timers follow the leader's, and the order of events in logs depends on them too",
   };
 }

@@ -48,6 +48,7 @@ export class FaultInjector {
       ["wipe", () => this.#cluster.wipe(this.#anyNode())],
       ["clockJump", () => this.#jumpClock(this.#anyNode())],
       ["clockStall", () => this.#stallClock(this.#leaderOrAny())],
+      ["wallSkew", () => this.#skewWallClock(this.#leaderOrAny())],
       ["longPause", () => this.#pauseLong(this.#anyNode())],
       ["snapshotRot", () => cluster.rotSnapshot(this.#leaderOrAny())],
     ];
@@ -200,6 +201,13 @@ export class FaultInjector {
     if (!node.isRunning) return;
     this.#cluster.coverage.add("clockJumps");
     node.jumpClock(this.#random.pick([1, 200, 5000, HOUR_MS]) * this.#random.between(1, 4));
+  }
+
+  #skewWallClock({ id }: SimNode): void {
+    const errorMs = this.#random.pick([2 * HOUR_MS, -2 * HOUR_MS, 5000]);
+    this.#cluster.trace.record("skew", id, errorMs);
+    this.#cluster.coverage.add("wallClocksSkewed");
+    this.#cluster.wallClocks.skew(id, errorMs);
   }
 
   /** Suspends the machine, which also stops its monotonic clock. */

@@ -88,12 +88,16 @@ export const LONG_FAULTS = ["lasting", "rollingChange"] as const;
  */
 export const STAGED_FAULTS = ["snapshotRot", "memberChurn"] as const;
 
+/** `wallSkew` sets one machine's wall clock ahead or behind, again and again. */
+export const WALL_CLOCK_FAULTS = ["wallSkew"] as const;
+
 export type Fault = (
   | typeof COMMON_FAULTS
   | typeof STREAM_FAULTS
   | typeof ELECTION_FAULTS
   | typeof LONG_FAULTS
   | typeof STAGED_FAULTS
+  | typeof WALL_CLOCK_FAULTS
 )[number];
 export const FAULTS: readonly Fault[] = [
   ...COMMON_FAULTS,
@@ -101,6 +105,7 @@ export const FAULTS: readonly Fault[] = [
   ...ELECTION_FAULTS,
   ...LONG_FAULTS,
   ...STAGED_FAULTS,
+  ...WALL_CLOCK_FAULTS,
 ];
 
 /** The network model: whole messages, byte streams, or `thin` (byte streams with limited bandwidth). */

@@ -1,6 +1,6 @@
 import type { KeyRange, KeyRecord, LeaseId, RangeSelection } from "@quorate/wire";
 import type { SortOrder, SortTarget } from "@quorate/wire";
-import { KEY_MAX_BYTES, LIMITS, VALUE_MAX_BYTES } from "@quorate/wire";
+import { durationId, expiryId, KEY_MAX_BYTES, LIMITS, VALUE_MAX_BYTES } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
 import { pickWeighted } from "./complete.ts";
 
@@ -46,8 +46,19 @@ const UNREACHABLE_REVISION = Number.MAX_SAFE_INTEGER;
  * last is -1 as an int64, because etcd clients can choose negative ids.
  */
 const LEASE_IDS: readonly LeaseId[] = ["1", "2", "a0", "7fffffffffffffff", "ffffffffffffffff"];
-/** Increments treat the lease of a TTL differently, and etcd's API refuses its id. */
-const NATIVE_LEASE_IDS: readonly LeaseId[] = [...LEASE_IDS, "7717710000000001"];
+/** What a simulated cluster's wall clocks show at the start. A clock can be hours behind it. */
+export const WALL_EPOCH_MS = 1_800_000_000_000;
+/**
+ * Ids that etcd does not have: the shared lease of a TTL, which increments treat differently, expiry
+ * times that pass during a run, and a TTL.
+ */
+const NATIVE_LEASE_IDS: readonly LeaseId[] = [
+  ...LEASE_IDS,
+  "7717710000000001",
+  expiryId(WALL_EPOCH_MS + 2000),
+  expiryId(WALL_EPOCH_MS + 9000),
+  durationId(2000),
+];
 /**
  * Boundary sizes for values: thresholds at which the store or the log changes behaviour, and the
  * size limits of older data formats.

@@ -1,4 +1,5 @@
-import type { LogIndex } from "@quorate/wire";
+import { isTtlLeaseId, type LogIndex } from "@quorate/wire";
+import { hasFeature } from "../primitives/features.ts";
 import type { KvState } from "../state/kv-state.ts";
 
 /**
@@ -14,7 +15,12 @@ export function resetForRestoredCluster(state: KvState, revision: number, index:
   // made after the backup.
   for (const { id } of Array.from(sessions.leastRecentlyActiveFirst())) sessions.close(id);
   // Give every lease its full TTL again, because no holder could renew while the cluster was down.
-  for (const { id, ttlMs } of leases.copy()) leases.setExpiry(id, state.clusterTimeMs + ttlMs);
+  for (const { id, ttlMs } of leases.copy()) {
+    // Nobody renews the shared lease of a TTL. But an older release, which may be restoring an older
+    // format alongside this node, does so here.
+    if (isTtlLeaseId(id) && hasFeature(state, "expiryTimes")) continue;
+    leases.setExpiry(id, state.clusterTimeMs + ttlMs);
+  }
   state.revision = revision;
   // Compact all history. Otherwise a watch could resume from an earlier revision without noticing
   // that the restore undid later changes.
