@@ -1,37 +1,50 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { asOwnLeaseId, asTtlLeaseId, isTtlLeaseId } from "@quorate/wire";
-import { QuorateClient } from "@quorate/client/lib";
+import { asOwnLeaseId, asTtlLeaseId, durationId, expiryId, expiryOfId } from "@quorate/wire";
 import { Code, EtcdClient } from "@quorate/wire/etcd";
-import { GENEROUS_MS } from "@quorate/testkit/eventually";
 import { startEtcdCluster } from "./etcd-cluster.ts";
-import { get, responsesOf } from "./kv-calls.ts";
+import { get, grant, pair, responsesOf } from "./kv-calls.ts";
 
-test("etcd leases: one that keys with a TTL share is not revoked or renewed, and no client can choose such an id", async (context) => {
-  const cluster = await startEtcdCluster({ size: 1 });
-  const client = new EtcdClient(cluster.endpoints[0] ?? "");
-  const native = new QuorateClient({ endpoints: cluster.nativeEndpoints, timeoutMs: GENEROUS_MS });
-  context.after(async () => {
-    client.close();
-    await native.close();
-    await cluster.stop();
-  });
-  const lease = await native.grantLease(3_600_000, {
-    leaseId: asTtlLeaseId("2"),
-    keepAlive: false,
-  });
-  await native.put("session", "", { lease });
-  const id = (await get(client, "session"))?.lease ?? assert.fail("no lease");
+const HOUR_MS = 3_600_000;
+
+test("etcd leases: the ids of TTLs are not granted, revoked or renewed, but their neighbours are", async () => {
+  await using cluster = await startEtcdCluster({ size: 1 });
+  using client = new EtcdClient(cluster.endpoints[0] ?? "");
   const refusal = { code: Code.invalidArgument };
-  await assert.rejects(client.call("LeaseRevoke", { id }), refusal);
-  const keepAlives = client.stream("LeaseKeepAlive");
-  keepAlives.end({ id });
-  await assert.rejects(responsesOf(keepAlives), refusal);
-  assert.ok((await client.call("LeaseTimeToLive", { id })).ttl > 0);
+  for (const id of [asTtlLeaseId("1"), expiryId(Date.now() + HOUR_MS), durationId(HOUR_MS)]) {
+    await assert.rejects(client.call("LeaseGrant", { id, ttl: 600 }), refusal);
+    await assert.rejects(client.call("LeaseRevoke", { id }), refusal);
+    const keepAlives = client.stream("LeaseKeepAlive");
+    keepAlives.end({ id });
+    await assert.rejects(responsesOf(keepAlives), refusal);
+  }
+  for (const id of [asOwnLeaseId(asTtlLeaseId("1")), "e771200000000001"]) {
+    await client.call("LeaseGrant", { id, ttl: 600 });
+    await client.call("LeaseRevoke", { id });
+  }
+});
 
-  await assert.rejects(client.call("LeaseGrant", { id: asTtlLeaseId("1"), ttl: 600 }), refusal);
-  const own = asOwnLeaseId(id);
-  assert.equal(isTtlLeaseId(own), false);
-  await client.call("LeaseGrant", { id: own, ttl: 600 });
-  await client.call("LeaseRevoke", { id: own });
+test("etcd leases: an expiry time is read, kept and copied like a lease, and its key's delete is a plain one", async () => {
+  await using cluster = await startEtcdCluster({ size: 1 });
+  using client = new EtcdClient(cluster.endpoints[0] ?? "");
+  const leases = [{ id: await grant(client) }];
+  await client.call("Put", { ...pair("session"), lease: durationId(HOUR_MS) });
+  const id = (await get(client, "session"))?.lease ?? assert.fail("no lease");
+  assert.notEqual(expiryOfId(id), null);
+  await client.call("Put", { ...pair("session", "used"), ignoreLease: true });
+  await client.call("Put", { ...pair("copy"), lease: id });
+  for (const key of ["session", "copy"]) assert.equal((await get(client, key))?.lease, id);
+  const { ttl, keys } = await client.call("LeaseTimeToLive", { id, keys: true });
+  assert.ok(ttl > 3000 && ttl <= 3600 && keys.length === 0);
+  assert.deepEqual((await client.call("LeaseLeases", {})).leases, leases);
+
+  const past = expiryId(1000);
+  const { header } = await client.call("Put", { ...pair("over"), lease: past });
+  const watch = client.stream("Watch");
+  const startRevision = (header?.revision ?? 0) + 1;
+  watch.send({ createRequest: { key: Buffer.from("over"), startRevision, prevKv: true } });
+  await watch.next();
+  const [event] = (await watch.next())?.events ?? [];
+  assert.deepEqual([event?.kv?.version, event?.kv?.lease, event?.prevKv?.lease], [0, null, past]);
+  assert.equal((await client.call("LeaseTimeToLive", { id: past })).ttl, -1);
 });

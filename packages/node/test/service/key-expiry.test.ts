@@ -142,6 +142,7 @@ test("key expiry: a successor grants a grace period if it finds a key overdue, a
     const following = viewOf({ role: "follower", leaderId: "n2", currentTerm: 1, lastLogTerm: 1 });
     leader.housekeeper.onStep(following, following);
     leader.clock.pass(silenceMs);
+    Object.assign(leader.live, { currentTerm: 2 });
     leader.step("leader", 0, 2);
     leader.housekeeper.onApplied({ index: 9, term: 2, kind: "noop", data: bytes("") }, null);
     leader.clock.pass(500);

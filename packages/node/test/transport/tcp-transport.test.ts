@@ -38,6 +38,7 @@ class TestPeer implements TransportHandlers {
   readonly dialed = Promise.withResolvers<void>();
   listener: Listener | null = null;
   bootId = "boot-1";
+  wallOffsetMs = 0;
 
   constructor(
     id: NodeId,
@@ -61,6 +62,7 @@ class TestPeer implements TransportHandlers {
         ...limits,
       },
       clock: stack,
+      wallMs: () => this.wallOffsetMs + stack.nowMs(),
       stack,
       random: systemRandom,
       onRefused: (peer, { code }) => this.told.push(`${peer} refuses: ${code}`),
@@ -168,6 +170,20 @@ test("TcpTransport: messages sent in one event loop iteration arrive as one batc
   const { connected, lastContactMs } = n2.transport.contact("n1");
   assert.equal(connected, true);
   assert.ok(lastContactMs !== null && lastContactMs < 5000);
+});
+
+test("TcpTransport: Pongs give a peer's wall clock, whose last reading outlasts the peer", async (t) => {
+  const { n1, n2 } = await connectedPair(t);
+  n2.wallOffsetMs = 1_800_000_000_000;
+  const isRead = (): boolean => {
+    const beforeMs = n2.wallOffsetMs + stack.nowMs();
+    const { earliestMs = Infinity, latestMs = 0 } = n1.transport.wallClockOf("n2") ?? {};
+    return earliestMs <= n2.wallOffsetMs + stack.nowMs() && latestMs >= beforeMs;
+  };
+  await eventually("a reading of the new time", () => (isRead() ? true : undefined));
+  await n2.close();
+  await n1.until("n2 gone");
+  assert.ok(isRead());
 });
 
 test("TcpTransport: an exited peer is promptly reported as down, then as refusing connections", async (t) => {
