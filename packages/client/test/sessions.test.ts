@@ -237,6 +237,19 @@ test("session: at most 6 sessions with 64 writes each are in flight, and writes 
   await untilCount(leader, "CloseSession", 6);
 });
 
+test("session: writes go on although a held write has stopped the window of many sessions", async (t) => {
+  const { group, client, leader } = await start(t, 1);
+  leader.react = (request) =>
+    request.type === "Put" && Buffer.from(request.key).toString() === "held"
+      ? "silence"
+      : group.answer(leader, request);
+  for (let held = 0; held < 10; held++) {
+    client.put("held", "v").catch(() => undefined);
+    await putMany(client, 63);
+  }
+  assert.equal(group.sessionId, 10);
+});
+
 test("session: if the client cannot open a second session for a burst of writes, it sends them all in the first session", async (t) => {
   const { group, client } = await start(t);
   const answerPuts = holdPuts(group, (node, request) =>

@@ -59,17 +59,17 @@ interface Waiter {
  */
 const SERIAL_WINDOW_SIZE = 64;
 
-/**
- * A node stops reading from a connection that has 512 pending requests. Six sessions allow 6 × 64 =
- * 384 pending writes, which leaves 128 requests for reads.
- */
-const SESSIONS_MAX = 6;
+/** A node stops reading from a connection that has 512 pending requests. This leaves 128 for reads. */
+const PENDING_WRITES_MAX = 384;
+
+/** So many sessions hold all pending writes, as long as those are answered roughly in order. */
+const USUAL_SESSIONS_MAX = PENDING_WRITES_MAX / SERIAL_WINDOW_SIZE;
 
 /**
- * One command that waits for a slow handler stops its session's window. So commands never use the
- * last session, in which the store's writes can go on.
+ * One command that waits for a slow handler stops its session's window. So commands use only the
+ * first sessions, and the store's writes can go on in the others.
  */
-const COMMAND_SESSIONS_MAX = SESSIONS_MAX - 1;
+const COMMAND_SESSIONS_MAX = USUAL_SESSIONS_MAX - 1;
 
 /**
  * The timeout for opening an extra session when the open sessions have no free slot. If the attempt
@@ -84,7 +84,7 @@ const KEEP_ALIVE_FRACTION = 1 / 3;
 /**
  * The sessions of one client. The first write opens a session. If all slots are taken, extra
  * sessions are opened, and later closed when idle. Writes get slots in FIFO order, except that commands
- * pass over the last session.
+ * pass over the last sessions.
  */
 export class Sessions {
   /**
@@ -99,6 +99,8 @@ export class Sessions {
   readonly #waiters: Set<Waiter> = new Set();
   /** The waiters that are not commands. */
   readonly #storeWaiters: Set<Waiter> = new Set();
+  /** The slots that are taken, also in sessions that have ended. */
+  #pendingCount = 0;
   #isClosed = false;
 
   constructor(options: SessionsOptions) {
@@ -107,9 +109,12 @@ export class Sessions {
 
   /** Null if no open session has a free slot. */
   tryTakeSlot(isCommand: boolean): WriteSlot | null {
+    if (this.#pendingCount >= PENDING_WRITES_MAX) return null;
     for (const session of this.#openSessions) {
       if (isCommand && session === this.#openSessions[COMMAND_SESSIONS_MAX]) break;
-      if (session.hasFreeSlot) return session.takeSlot();
+      if (!session.hasFreeSlot) continue;
+      this.#pendingCount += 1;
+      return session.takeSlot();
     }
     return null;
   }
@@ -134,7 +139,10 @@ export class Sessions {
    */
   release({ session, serial }: WriteSlot): void {
     session.releaseSerial(serial);
-    if (this.#waiters.size > 0) this.#serveWaiters();
+    this.#pendingCount -= 1;
+    if (this.#waiters.size === 0) return;
+    this.#serveWaiters();
+    if (this.#areWindowsStalled) this.#openExtraSession();
   }
 
   /** Drops a session that has ended. */
@@ -208,11 +216,23 @@ export class Sessions {
     this.#storeWaiters.clear();
   }
 
+  /**
+   * Whether writes wait although far fewer are pending than the sessions could hold. The leader holds
+   * some writes for long, such as one to a state machine's key during a slow command. Each keeps its
+   * session's window from moving, and the client cannot tell which they will be.
+   */
+  get #areWindowsStalled(): boolean {
+    return (
+      this.#storeWaiters.size > 0 &&
+      this.#openSessions.length >= USUAL_SESSIONS_MAX &&
+      this.#pendingCount + SERIAL_WINDOW_SIZE <= PENDING_WRITES_MAX
+    );
+  }
+
   #openExtraSession(): void {
-    if (this.#openSessions.length >= SESSIONS_MAX || this.#pendingOpenCall?.isOver === false) {
-      return;
-    }
-    const [firstWaiter] = this.#waiters;
+    const mayOpen = this.#openSessions.length < USUAL_SESSIONS_MAX || this.#areWindowsStalled;
+    if (!mayOpen || this.#pendingOpenCall?.isOver === false) return;
+    const [firstWaiter] = this.#areWindowsStalled ? this.#storeWaiters : this.#waiters;
     if (firstWaiter === undefined) return;
     // Use the first waiting write's timeout and signal. Otherwise this request could outlast the
     // write, and keep the process alive.

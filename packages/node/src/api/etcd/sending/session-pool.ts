@@ -4,10 +4,10 @@ import type { Clock } from "../../../ports/clock.ts";
 import type { Call } from "../rpc.ts";
 
 /**
- * The maximum number of sessions in a pool. Together they allow 1,024 writes in flight. Further
- * writes wait, in order.
+ * Further writes wait, in order. Sixteen sessions usually hold this many. But a write that the leader
+ * holds for long keeps its session's window from moving, so the sessions are not what is counted.
  */
-const SESSIONS_MAX = 16;
+const IN_FLIGHT_MAX = 1024;
 
 /**
  * A write's session and serial number. The store uses them to apply the write only once (Raft
@@ -33,6 +33,7 @@ export class SessionPool {
   readonly #sendOpenSession: SendOpenSession;
   readonly #waiters = new Set<Waiter>();
   #sessions: Session[] = [];
+  #inFlightCount = 0;
   #isOpening = false;
 
   constructor(clock: Pick<Clock, "nowMs">, sendOpenSession: SendOpenSession) {
@@ -48,10 +49,15 @@ export class SessionPool {
 
   /** Null if no session has a free slot. */
   tryTakeSlot(): Slot | null {
+    if (this.#inFlightCount >= IN_FLIGHT_MAX) return null;
     const nowMs = this.#clock.nowMs();
     for (const session of this.#sessions) {
-      if (session.isNearExpiry(nowMs)) this.forget(session);
-      else if (session.hasFreeSlot) return session.takeSlot();
+      if (session.isNearExpiry(nowMs)) {
+        this.forget(session);
+      } else if (session.hasFreeSlot) {
+        this.#inFlightCount += 1;
+        return session.takeSlot();
+      }
     }
     return null;
   }
@@ -77,6 +83,7 @@ export class SessionPool {
    */
   releaseSlot({ session, serial }: Slot, wasProcessed: boolean): void {
     session.releaseSerial(serial);
+    this.#inFlightCount -= 1;
     if (wasProcessed) session.renewedAtMs = this.#clock.nowMs();
     if (this.#waiters.size > 0) this.#serveWaiters();
   }
@@ -94,7 +101,7 @@ export class SessionPool {
       waiter(slot);
     }
     if (this.#waiters.size === 0 || this.#isOpening) return;
-    if (this.#sessions.length >= SESSIONS_MAX) return;
+    if (this.#inFlightCount + LIMITS.sessionWrites.value > IN_FLIGHT_MAX) return;
     this.#isOpening = true;
     // Handle the reply in a microtask: it may arrive while the Raft driver is applying entries,
     // when no write may be proposed.
