@@ -1,7 +1,6 @@
 import { bytesOf, latin1 } from "./byte-strings.ts";
 import { WORK_BUDGET_PER_TURN } from "../../ports/work.ts";
-import { keyAfter, visitRangeUntilWorkLimit } from "../mvcc/key-range.ts";
-import { visitDescending } from "../mvcc/range-reader.ts";
+import { rangeBeyond, visitRangeUntilWorkLimit } from "../mvcc/key-range.ts";
 import type { VersionStore } from "../mvcc/version-store.ts";
 import { NO_SLOT } from "../mvcc/version-table.ts";
 
@@ -57,25 +56,20 @@ export function answerReads(
     if (from >= to) return undefined;
     const range = { key: bytesOf(from), rangeEnd: bytesOf(to) };
     const fullLength = records.length + 2 * Math.abs(limit);
-    const page = {
-      add,
-      get isFull(): boolean {
-        return records.length >= fullLength || isSpent();
-      },
-    };
-    if (limit < 0) return visitDescending(versions, range, moment, page)?.rangeEnd;
-    let rest: Uint8Array | undefined;
-    // This scan skips whole leaves of deleted keys, which a queue leaves at its head.
+    const isDescending = limit < 0;
+    let lastKey: Uint8Array | undefined;
+    // This scan skips whole leaves of deleted keys, which a queue or a stack leaves where it is read.
     const unscanned = visitRangeUntilWorkLimit(
       versions,
-      { range, moment, workLimit },
+      { range, moment, workLimit, isDescending },
       (version) => {
         add(version);
-        if (page.isFull) rest = keyAfter(versions.keyOf(version));
-        return rest === undefined;
+        if (records.length >= fullLength || isSpent()) lastKey = versions.keyOf(version);
+        return lastKey === undefined;
       },
     );
-    return rest ?? unscanned?.key;
+    const rest = lastKey === undefined ? unscanned : rangeBeyond(range, lastKey, isDescending);
+    return isDescending ? rest?.rangeEnd : rest?.key;
   };
   for (const read of reads) {
     const lengthBefore = records.length;

@@ -1,6 +1,7 @@
 import type { KeyRange } from "@quorate/wire";
 import { KEY_MAX_BYTES } from "@quorate/wire";
 import { compareBytes } from "../primitives/compare-bytes.ts";
+import type { LeafSliceVisitor } from "./key-order.ts";
 import { tallyLeaf } from "./leaf-tally.ts";
 import type { RevisionPoint, VersionStore } from "./version-store.ts";
 import { NO_SLOT } from "./version-table.ts";
@@ -59,6 +60,14 @@ export function visitRange(
   visitRangeUntilWorkLimit(store, { range, moment, workLimit: Infinity }, visit);
 }
 
+interface LimitedScan {
+  readonly range: KeyRange;
+  readonly moment: RevisionPoint;
+  readonly workLimit: number;
+  /** If the rest then ends at the key "\0", it is empty, although as a range it would have no end. */
+  readonly isDescending?: boolean;
+}
+
 /**
  * Like {@link visitRange}, but stops once `store.work`, the running total of CPU cost, reaches
  * `workLimit`. Returns the part of the range that is left to scan, or null if the scan has ended.
@@ -71,7 +80,7 @@ export function visitRange(
  */
 export function visitRangeUntilWorkLimit(
   store: VersionStore,
-  { range, moment, workLimit }: { range: KeyRange; moment: RevisionPoint; workLimit: number },
+  { range, moment, workLimit, isDescending = false }: LimitedScan,
   visit: VersionVisitor,
 ): KeyRange | null {
   if (isOneKey(range)) {
@@ -81,7 +90,7 @@ export function visitRangeUntilWorkLimit(
   }
   const lastFullRevision = moment.sub === Infinity ? moment.revision : moment.revision - 1;
   let remainingRange: KeyRange | null = null;
-  store.visitRuns(range.key, endOf(range), (slots, leaf) => {
+  const visitLeaf: LeafSliceVisitor = (slots, leaf) => {
     const leafSummary = leaf?.liveKeyCache ?? null;
     const cachedLiveSlots =
       leafSummary !== null && leafSummary.validFromRevision <= lastFullRevision
@@ -91,23 +100,27 @@ export function visitRangeUntilWorkLimit(
     let absentKeyCount = 0;
     store.work += WORK_PER_LEAF;
     for (let at = 0; at < candidates.length; at++) {
-      const slot = candidates[at] ?? 0;
+      const slot = candidates[isDescending ? candidates.length - 1 - at : at] ?? 0;
       const version = store.versionAt(slot, moment);
       if (version === NO_SLOT) absentKeyCount += 1;
       else if (!visit(version)) return false;
       if (store.work < workLimit) continue;
-      remainingRange = {
-        key: keyAfter(store.keyOf(store.newestVersionOf(slot))),
-        rangeEnd: range.rangeEnd,
-      };
+      remainingRange = rangeBeyond(range, store.keyOf(store.newestVersionOf(slot)), isDescending);
       return false;
     }
     if (leaf?.liveKeyCache === null && 2 * absentKeyCount > slots.length) {
       leaf.liveKeyCache = tallyLeaf(store, slots);
     }
     return true;
-  });
+  };
+  store.visitRuns(range.key, endOf(range), visitLeaf, isDescending);
   return remainingRange;
+}
+
+/** What is left of `range` once a scan has passed `key`. */
+export function rangeBeyond(range: KeyRange, key: Uint8Array, isDescending: boolean): KeyRange {
+  if (isDescending) return { key: range.key, rangeEnd: new Uint8Array(key) };
+  return { key: keyAfter(key), rangeEnd: range.rangeEnd };
 }
 
 export function isInRange(range: KeyRange, key: Uint8Array): boolean {
