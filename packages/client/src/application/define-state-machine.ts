@@ -78,10 +78,13 @@ function define(declaration: Declaration): unknown {
 
 function readKeyPrefixes({ keyPrefixes = [] }: StateMachineOptions): string[] {
   const given: unknown = keyPrefixes;
-  if (Array.isArray(given) && given.every((one) => typeof one === "string" && one !== "")) {
-    return [...keyPrefixes];
+  if (!Array.isArray(given) || given.some((one) => typeof one !== "string" || one === "")) {
+    throw new TypeError('keyPrefixes must list prefixes that are not empty, as in ["seats/"]');
   }
-  throw new TypeError('keyPrefixes must list prefixes that are not empty, as in ["seats/"]');
+  if (keyPrefixes.some((prefix) => !prefix.isWellFormed())) {
+    throw new TypeError("keyPrefixes must list text without unpaired surrogates");
+  }
+  return [...keyPrefixes];
 }
 
 function readAllowWhenFull(label: string, options: unknown = {}): boolean {

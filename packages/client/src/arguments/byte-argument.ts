@@ -1,6 +1,4 @@
-import { isAnyArrayBuffer } from "node:util/types";
-
-import { KEY_MAX_BYTES, VALUE_MAX_BYTES } from "@quorate/wire";
+import { byteViewOf, checkByteSource, KEY_MAX_BYTES, VALUE_MAX_BYTES } from "@quorate/wire";
 import { invalidArgument } from "./invalid-argument.ts";
 import { RequestError } from "../runtime/request-error.ts";
 
@@ -10,9 +8,6 @@ import { RequestError } from "../runtime/request-error.ts";
  * afterwards.
  */
 export type ByteSource = string | ArrayBufferView | ArrayBuffer | SharedArrayBuffer;
-
-const EXPECTED_TYPES_TEXT =
-  "text or bytes (a string, a Buffer, a typed array, a DataView or an ArrayBuffer)";
 
 /** The bytes of a key. @throws RequestError `invalid`, or `tooLarge`. */
 export function keyArgument(key: unknown): Uint8Array {
@@ -72,44 +67,16 @@ function encodeOrMeasureUtf8(name: string, text: string, maxBytes: number): Uint
     const sizeBytes = Buffer.byteLength(text, "utf8");
     if (sizeBytes > maxBytes) return sizeBytes;
   }
-  // Reject unpaired surrogates: UTF-8 cannot encode them, and would turn each into the same
-  // replacement character.
-  if (text.isWellFormed()) return Buffer.from(text, "utf8");
-  throw invalidArgument(name, text, "text without unpaired surrogates (pass its bytes instead)");
+  checkSource(name, text);
+  return Buffer.from(text, "utf8");
 }
 
 function toByteView(name: string, source: unknown): Uint8Array {
-  if (source instanceof Uint8Array && ArrayBuffer.isView(source) && source.length > 0) {
-    return source;
-  }
-  if (isAnyArrayBuffer(source)) {
-    if (!isDetached(source)) return new Uint8Array(source);
-  } else if (ArrayBuffer.isView(source)) {
-    if (!isOutOfBounds(source)) {
-      return new Uint8Array(source.buffer, source.byteOffset, source.byteLength);
-    }
-  } else {
-    throw invalidArgument(name, source, EXPECTED_TYPES_TEXT);
-  }
-  throw invalidArgument(name, source, "bytes whose buffer was not transferred or shrunk");
+  checkSource(name, source);
+  return byteViewOf(source as Exclude<ByteSource, string>);
 }
 
-function isDetached(buffer: ArrayBufferLike): boolean {
-  return "detached" in buffer && buffer.detached === true;
-}
-
-/**
- * Whether the view's buffer was transferred, or shrank below the end of the view. Such a typed
- * array reports length 0, like a valid empty array, but its methods throw.
- */
-function isOutOfBounds(view: ArrayBufferView): boolean {
-  try {
-    // Calling `keys` throws for an out-of-bounds typed array. A DataView has no `keys`, but reading
-    // its `byteLength` throws.
-    if (view.byteLength === 0 && "keys" in view) Uint8Array.prototype.keys.call(view as Uint8Array);
-    return false;
-  } catch (error) {
-    if (error instanceof TypeError) return true;
-    throw error;
-  }
+function checkSource(name: string, source: unknown): void {
+  const expected = checkByteSource(source);
+  if (expected !== null) throw invalidArgument(name, source, expected);
 }

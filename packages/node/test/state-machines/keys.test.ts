@@ -52,7 +52,7 @@ test("command keys: a command that fails, or leaves its prefixes, writes nothing
     [["delete", "lock/a"], /keyPrefixes/u],
     [["delete", ""], /keyPrefixes/u],
     [["put", "list/".padEnd(5000, "x"), ""], /a key has at most/u],
-    [["put", "list/b", { a: 1 }], /string or bytes/u],
+    [["put", "list/b", { a: 1 }], /text or bytes/u],
     [["put", "list/b", "", { lease: "1" }], /only option/u],
   ];
   for (const [mistake, message] of mistakes) {

@@ -38,6 +38,8 @@ export function isAccessName(name: string): boolean {
  * name.
  */
 export const ADMIN_AUTHOR_NAME = "(admin)";
+/** Likewise for the commands of a state machine's timers. It is numbered like a user's name. */
+export const TIMER_AUTHOR_NAME = "(timer)";
 
 export type PermissionType = "read" | "write" | "readwrite";
 

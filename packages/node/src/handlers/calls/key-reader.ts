@@ -65,10 +65,16 @@ export class KeyReader {
     }
     const start = checkKey(byteStringOf(prefix), this.#batch.prefixes);
     const end = endOfPrefix(start);
+    // As a start it means no bound, but as an end it would silently select nothing.
+    if (to !== undefined && to !== null && byteStringOf(to, "bound") === "") {
+      throw new TypeError(
+        "the bound to of a range must not be empty: leave it out for an open end",
+      );
+    }
     const clamp = (given: unknown, otherwise: string): string => {
-      if (given === undefined) return otherwise;
+      if (given === undefined || given === null) return otherwise;
       // No key is longer, so the rest of a bound cannot matter.
-      const bound = byteStringOf(given).slice(0, KEY_MAX_BYTES + 1);
+      const bound = byteStringOf(given, "bound").slice(0, KEY_MAX_BYTES + 1);
       if (bound < start) return start;
       return bound > end ? end : bound;
     };

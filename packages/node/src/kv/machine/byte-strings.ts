@@ -2,16 +2,22 @@
  * Handlers' keys and values are held as latin1 strings, one character for each byte. Those compare in
  * byte order, cannot change, and cost far less than buffers.
  */
-import { types } from "node:util";
-import { KEY_MAX_BYTES } from "@quorate/wire";
+import { byteViewOf, checkByteSource, KEY_MAX_BYTES } from "@quorate/wire";
 
 const NON_ASCII = /[^\0-\x7F]/u;
 const SHOWN_KEY_MAX_BYTES = 100;
 
-export function byteStringOf(given: unknown, what: "key" | "value" = "key"): string {
-  if (typeof given === "string") return NON_ASCII.test(given) ? latin1(Buffer.from(given)) : given;
-  if (types.isUint8Array(given)) return latin1(given);
-  throw new TypeError(`a ${what} must be a string or bytes: use json() for anything else`);
+/** @throws TypeError for whatever a client refuses in that place. */
+export function byteStringOf(given: unknown, what: "key" | "value" | "bound" = "key"): string {
+  if (typeof given === "string" && !NON_ASCII.test(given)) return given;
+  const expected = checkByteSource(given);
+  if (expected !== null) {
+    const advice =
+      what === "value" && typeof given !== "string" ? ": use json() for other data" : "";
+    throw new TypeError(`a ${what} must be ${expected}${advice}`);
+  }
+  if (typeof given === "string") return latin1(Buffer.from(given));
+  return latin1(byteViewOf(given as ArrayBufferView | ArrayBufferLike));
 }
 
 export function latin1(bytes: Uint8Array): string {
