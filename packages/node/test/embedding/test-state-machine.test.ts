@@ -6,6 +6,7 @@ import {
   type HandlerContext,
   RefusalError,
 } from "@quorate/client/lib";
+import { readReplyValue, stateMachineCodeOf } from "@quorate/wire";
 import { z } from "zod";
 import { testStateMachine } from "../../src/embedding/index.ts";
 
@@ -128,6 +129,36 @@ test("testStateMachine: upgrade runs a new version on a copy of the state, keys,
   const stricter = defineStateMachine({}).command("tick", z.string(), () => undefined);
   assert.throws(() => old.upgrade(stricter), /timer "tick" would fail.*argument of tick/u);
   assert.equal(next.upgrade(forgetful).upgrade(clock).state.ticks.length, 2);
+});
+
+test("testStateMachine: commands and queries get the user that is set, and a timer gets its own", async () => {
+  const definition = defineStateMachine({ users: [] as (string | null)[] })
+    .command("note", ({ users }, _, { user }) => void users.push(user))
+    .command("later", (_, __, { schedule }) => schedule("id", 0, "note"))
+    .query("who", (_, __, { user }) => ({ user }));
+  assert.deepEqual(await testStateMachine(definition).query("who"), { user: null });
+  const machine = testStateMachine(definition, { user: "ann" });
+  await machine.apply("note");
+  machine.user = "bob";
+  await machine.apply("note");
+  await machine.apply("later");
+  machine.advance(0);
+  assert.deepEqual(machine.state.users, ["ann", "bob", "(timer)"]);
+  assert.deepEqual(await machine.upgrade(definition).query("who"), { user: "bob" });
+  assert.throws(() => Reflect.set(machine, "user", undefined), /needs a name/u);
+});
+
+test("a module that reads its user fails on a member whose release names none, and another does not", () => {
+  const definition = defineStateMachine({})
+    .command("refund", (_, __, { user }) => user)
+    .command("other", (_, __, context) => Object.keys({ ...context }).length);
+  const code = stateMachineCodeOf(definition()) ?? assert.fail();
+  const run = (name: string): unknown => {
+    const context = { timeMs: 1, get: () => undefined };
+    return code.run("command", Buffer.from(name), (handler) => handler({}, context));
+  };
+  assert.match(String(readReplyValue(run("refund") as Uint8Array)), /upgrade every member/u);
+  assert.equal(run("other"), 2);
 });
 
 test("docs/examples/jobs.ts: a claim times out, retries back off, and the fifth failure is a dead letter", async () => {

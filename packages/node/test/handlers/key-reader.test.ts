@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { defineStateMachine, json } from "@quorate/client/lib";
+import { type CommandHandlerContext, defineStateMachine, json } from "@quorate/client/lib";
 import {
   encodeTypedCall,
   LIMITS,
@@ -78,7 +78,7 @@ test("key reads: a slip fails the call, and says what to write", async () => {
     [["range", { prefix: "k/", limit: 1 }], /take\(\)/u],
     [["range", { prefix: "k/", order: "desc" }], /"descend"/u],
     [["range", { prefix: "k/" }], /not UTF-8: give range its prefix as bytes/u],
-    [["get", 5], /a key must be a string or bytes/u],
+    [["get", 5], /a key must be text or bytes/u],
   ] as [Step, RegExp][]) {
     await assert.rejects(machine.query("steps", [step]), message);
   }
@@ -128,11 +128,16 @@ test("command TTLs: a lease that is full, or is somebody else's, leads on to ano
   );
 });
 
+interface BatchOptions extends Partial<CallBatch> {
+  readonly mayUseLeases?: boolean;
+  readonly runner?: BatchRunner;
+}
+
 /** Runs one batch on a store of 1000 keys, of which `k/leased` has a lease. */
 function runBatch(
   instance: unknown,
   calls: Uint8Array[],
-  { mayUseLeases = true, ...more }: Partial<CallBatch> & { mayUseLeases?: boolean } = {},
+  { mayUseLeases = true, runner, ...more }: BatchOptions = {},
 ) {
   const state = new KvState();
   for (let n = 0; n < 1000; n++) {
@@ -142,7 +147,7 @@ function runBatch(
   }
   const trips: (readonly KeyRead[])[] = [];
   const draft = { barrierIndex: 1, nextBase: 1, appliedBase: 1, mayUseLeases };
-  const result = new BatchRunner(stateMachineCodeOf(instance) ?? assert.fail()).run({
+  const result = (runner ?? new BatchRunner(stateMachineCodeOf(instance) ?? assert.fail())).run({
     kind: "command",
     image: packData([[], {}]),
     effects: NO_EFFECTS,
@@ -194,6 +199,109 @@ test("key reads: a batch looks ahead, validates each argument once, and runs no 
   const { trips, replies } = runBatch(definition(), calls);
   assert.deepEqual(replies, [...numbers.map((n) => [n, 2 * n + 500]), 1]);
   assert.deepEqual([trips.length, validationCount], [5, 100]);
+});
+
+/** `report` reads a key, computes for as long as it is told to, and reads three more. */
+function timedRunner() {
+  const clock = { nowMs: 0, slowRunCount: 0 };
+  const definition = defineStateMachine({}, PREFIXES)
+    .command("quick", Number, (_, n, { get }) => [0, 1, 2, 3].map((at) => get(`k/${n + at}`)))
+    .command("report", Number, (_, durationMs, { get }) => {
+      get("k/1");
+      clock.nowMs += durationMs;
+      if (durationMs > 0) clock.slowRunCount += 1;
+      for (const key of ["k/2", "k/3", "k/4"]) get(key);
+    });
+  const code = stateMachineCodeOf(definition()) ?? assert.fail();
+  const runner = new BatchRunner(code, () => clock.nowMs);
+  const quick = Array.from({ length: 20 }, (_, at) => encodeTypedCall("quick", 100 + 4 * at));
+  const report = (durationMs: number) => encodeTypedCall("report", durationMs);
+  const run = (calls: Uint8Array[]) => runBatch(null, calls, { runner }).trips.length;
+  return { clock, quick, report, run };
+}
+
+test("key reads: a handler that is known to be slow runs once, and the quick ones still share trips", () => {
+  const { clock, quick, report, run } = timedRunner();
+  run([report(1500)]);
+  const tripCount = run([...quick, report(1500)]);
+  assert.equal(clock.slowRunCount, 2);
+  // One trip for each key would make 84.
+  assert.equal(tripCount, 18);
+});
+
+test("key reads: a call that turns out slow gets no further dry run, and a quick one ends its name's ban", () => {
+  const { clock, quick, report, run } = timedRunner();
+  run([report(0)]);
+  run([...quick, report(1500)]);
+  assert.equal(clock.slowRunCount, 2);
+  run([report(0)]);
+  assert.equal(run([...quick, report(0)]), run([...quick, ...quick.slice(-1)]));
+});
+
+test("key reads: a handler takes the keys, values and bounds that a client takes, and no others", async () => {
+  const half = "k/😀".slice(0, 3);
+  const detached = new Uint8Array([1]);
+  detached.buffer.transfer();
+  const uses: ((context: CommandHandlerContext) => unknown)[] = [
+    ({ get }) => get(half),
+    ({ put }) => put(half, ""),
+    ({ put }) => put("k/a", half),
+    ({ put }) => put("k/a", detached),
+    (context) => context.delete(half),
+    ({ range }) => range({ prefix: half }),
+    ({ range }) => range({ prefix: "k/", from: half }),
+    ({ range }) => range({ prefix: "k/", to: half }),
+    ({ range }) => range({ prefix: "k/", to: "" }),
+  ];
+  const machine = testStateMachine(
+    defineStateMachine({}, PREFIXES)
+      .command("use", Number, (_, at, context) => void uses[at]?.(context))
+      .command("put", (_, __, { put }) => {
+        put("k/😀", "\uFFFD");
+        put("k/view", new DataView(Uint8Array.of(0, 97).buffer, 1) as never);
+      }),
+  );
+  for (const at of uses.keys()) {
+    await assert.rejects(machine.apply("use", at), /unpaired surrogates|transferred|not be empty/u);
+  }
+  assert.throws(() => machine.put(half, ""), /unpaired surrogates/u);
+  assert.throws(() => defineStateMachine({}, { keyPrefixes: [half] }), /unpaired surrogates/u);
+  await machine.apply("put");
+  assert.deepEqual(Object.fromEntries(machine.keys), { "k/😀": "\uFFFD", "k/view": "a" });
+});
+
+test("key reads: a range passes deleted keys with the same work in both directions", () => {
+  const state = new KvState();
+  const keyOf = (n: number) => Buffer.from(`k/${String(n).padStart(6, "0")}`);
+  const count = 30_000;
+  for (let n = 0; n < count; n++) applyCommandWrites(state, [[keyOf(n), Buffer.of(), null]]);
+  const isKept = (n: number) => Math.abs(n - count / 2) <= 1 || n === 777 || n === count - 777;
+  for (let n = 0; n < count; n++) {
+    if (!isKept(n)) applyCommandWrites(state, [[keyOf(n), null, null]]);
+  }
+  const scan = (limit: number) => {
+    const point = { revision: state.revision, listsLeasedKeys: false };
+    const workBefore = state.versions.work;
+    const numbers: number[] = [];
+    for (let read: KeyRead | null = ["k/", "k0", limit]; read !== null;) {
+      const [from, to]: readonly [string, string, number] = read;
+      const { records, rests } = answerReads(state.versions, [read], point);
+      const keys = records.filter(({ length }) => length > 0);
+      numbers.push(...keys.map((key) => Number(Buffer.from(key).toString().slice(2))));
+      const rest: string | null = rests[0] ?? null;
+      if (rest === null) read = null;
+      else read = limit < 0 ? [from, rest, limit] : [rest, to, limit];
+    }
+    return { numbers, work: state.versions.work - workBefore };
+  };
+  // The first scans find out which leaves are nearly empty.
+  for (let round = 0; round < 3; round++) {
+    assert.deepEqual(scan(-2).numbers, [29_223, 15_001, 15_000, 14_999, 777]);
+  }
+  const [descending, ascending] = [scan(-2), scan(2)];
+  assert.deepEqual(descending.numbers, ascending.numbers.toReversed());
+  assert.ok(descending.work < count / 5, String(descending.work));
+  assert.ok(descending.work < 2 * ascending.work, `${descending.work} ${ascending.work}`);
 });
 
 test("key reads: pages are fetched together at the size that they take, and decoded once", () => {

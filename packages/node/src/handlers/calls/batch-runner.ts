@@ -1,4 +1,4 @@
-import { type StateMachineCode, unpackData } from "@quorate/wire";
+import { type StateMachineCode, TIMER_AUTHOR_NAME, unpackData } from "@quorate/wire";
 import { splitRecords } from "../../kv/encoding/records.ts";
 import type { CallKind } from "../../kv/machine/encoded-state.ts";
 import type { BatchResult, CallBatch } from "../messages/call-batch.ts";
@@ -28,8 +28,14 @@ export class BatchRunner {
   readonly #copies: Record<CallKind, LeanRoot | null> = { command: null, query: null };
   readonly #lookAhead: LookAhead;
   readonly #missingCommands: MissingCommands;
+  readonly #handlerTimeMs: () => number;
 
-  constructor(code: StateMachineCode) {
+  /**
+   * @param handlerTimeMs A clock that stands still while a handler waits for keys. Without one, every
+   * handler counts as quick.
+   */
+  constructor(code: StateMachineCode, handlerTimeMs: () => number = () => 0) {
+    this.#handlerTimeMs = handlerTimeMs;
     this.#parts = {
       code,
       keys: new KeyView(),
@@ -37,7 +43,7 @@ export class BatchRunner {
       newFields: new NewFields(code.initialState),
       reserve: { usedBytes: 0 },
     };
-    this.#lookAhead = new LookAhead(this.#parts.keys);
+    this.#lookAhead = new LookAhead(this.#parts.keys, handlerTimeMs);
     this.#missingCommands = new MissingCommands((name) => code.commandNames.has(name));
   }
 
@@ -87,28 +93,29 @@ export class BatchRunner {
     const { keys } = this.#parts;
     const calls = callsOf(batch);
     const results: Uint8Array[] = [];
+    const mayRunDry = ({ position }: Call): boolean => mayRun(position, true);
     let sizeBytes = 0;
     this.#lookAhead.beginBatch();
     for (const call of calls) {
       if (sizeBytes >= RESULTS_MAX_BYTES || !mayRun(call.position, false)) break;
       const tripsBefore = keys.tripCount;
+      const beganMs = this.#handlerTimeMs();
       const result = runner.run(call);
       results.push(result);
       sizeBytes += result.length;
-      if (keys.tripCount === tripsBefore) continue;
+      const hasMadeTrip = keys.tripCount > tripsBefore;
+      this.#lookAhead.noteRun(call, this.#handlerTimeMs() - beganMs, hasMadeTrip);
       // If this call lacked a key, the later ones probably lack theirs too.
-      this.#lookAhead.noteReader(call);
-      const laterCalls = calls.slice(call.position + 1);
-      this.#lookAhead.fetchKeys(laterCalls, runner, ({ position }) => mayRun(position, true));
+      if (hasMadeTrip) this.#lookAhead.fetchKeys(calls, call.position + 1, runner, mayRunDry);
     }
     return results;
   }
 }
 
-function callsOf({ calls, commands }: CallBatch): Call[] {
-  return calls.map((bytes, position) => ({
-    position,
-    bytes,
-    timer: commands?.timers?.[position] ?? null,
-  }));
+function callsOf({ calls, commands, users }: CallBatch): Call[] {
+  return calls.map((bytes, position) => {
+    const timer = commands?.timers?.[position] ?? null;
+    const user = timer === null ? (users?.[position] ?? null) : TIMER_AUTHOR_NAME;
+    return { position, bytes, timer, user };
+  });
 }

@@ -50,6 +50,7 @@ export interface Call {
   /** The name and the argument. A timer has only the name, because its argument is in the state. */
   readonly bytes: Uint8Array;
   readonly timer: TimerMark | null;
+  readonly user: string | null;
 }
 
 /** Runs the calls of one batch, each in a transaction of its own. */
@@ -209,18 +210,18 @@ export class CallRunner {
   }
 
   #createContext(
-    { timer }: Call,
+    { timer, user }: Call,
     transaction: CallTransaction,
     scope: CommandScope | null,
   ): Parameters<BoundHandler>[1] {
     const reader = new KeyReader(this.#reading, transaction, scope);
     if (scope === null) {
-      const context = { get: reader.get, range: reader.range, timeMs: this.#queryTimeMs };
+      const context = { get: reader.get, range: reader.range, timeMs: this.#queryTimeMs, user };
       return context;
     }
     const running =
       timer === null ? null : { ...timer, chain: this.#parts.timerIndex.chainOf(timer) };
-    return scope.createContext(reader, running);
+    return scope.createContext(reader, user, running);
   }
 
   /** @throws RangeError if the command must fail instead. */

@@ -63,11 +63,13 @@ export class CommandScope {
    */
   createContext(
     { get, range }: KeyReader,
+    user: string | null,
     running: RunningTimer | null,
   ): Parameters<BoundHandler>[1] {
     const context = {
       get,
       range,
+      user,
       index: this.#terms.index,
       timeMs: this.#terms.timeMs,
       put: (key: unknown, value: unknown, options?: unknown): void => {

@@ -40,8 +40,9 @@ interface BatchWrites {
 export class KeyView {
   /** How often Raft's thread has been asked. */
   tripCount = 0;
-  /** While this is set, a read that would need a trip is added to it, and throws. */
-  wanted: Map<string, KeyRead> | null = null;
+  /** Set during a dry run. A read that would need a trip is then added to it, and throws. */
+  #wanted: Map<string, KeyRead> | null = null;
+  #hasMissed = false;
   #readKeys: ReadKeys = () => null;
   #draft: DraftTerms | undefined;
   /** The draft's newest write of each key, until the store has applied it. */
@@ -88,6 +89,15 @@ export class KeyView {
       this.#inFlight.set(key, { value, by });
       by.keys.push(key);
     });
+  }
+
+  /** Ends `runDry` at the first read that needs a trip, and adds that to `wanted`. False if there is none. */
+  collectMiss(wanted: Map<string, KeyRead>, runDry: () => void): boolean {
+    this.#wanted = wanted;
+    this.#hasMissed = false;
+    runDry();
+    this.#wanted = null;
+    return this.#hasMissed;
   }
 
   /** Makes one trip, which answers at least the first read. Returns false if the store cannot answer. */
@@ -147,7 +157,7 @@ export class KeyView {
     const { from, to, isReverse } = bounds;
     const stored = new PageCursor((read) => this.#page(read), bounds);
     // Going through a range twice would cost more than the trips that it might save.
-    if (this.wanted !== null) this.#discardRun();
+    if (this.#wanted !== null) this.#discardRun();
     const isInside = (key: string | undefined): boolean =>
       key !== undefined && key >= from && key < to;
     const first = (a: string | undefined, b: string | undefined): string | undefined => {
@@ -183,14 +193,15 @@ export class KeyView {
   }
 
   #miss(read: KeyRead): void {
-    if (this.wanted === null && this.fetch([read])) return;
-    this.wanted?.set(idOf(read), read);
+    if (this.#wanted === null && this.fetch([read])) return;
+    this.#wanted?.set(idOf(read), read);
+    this.#hasMissed = true;
     this.#discardRun();
   }
 
   #discardRun(): never {
     // A handler that catches this may loop until a read succeeds, so its later ones make their trips.
-    this.wanted = null;
+    this.#wanted = null;
     throw NOT_FETCHED;
   }
 

@@ -10,6 +10,8 @@ import type { StateUpdate } from "../../kv/machine/state-journal.ts";
 export interface CallBatch extends StateUpdate {
   readonly kind: CallKind;
   readonly calls: readonly Uint8Array[];
+  /** By position: who sent the call. Absent where the cluster knows no users. */
+  readonly users?: readonly (string | null)[] | undefined;
   /** How long each call may take. */
   readonly timeoutMs: number;
   /** Absent for queries, and in a batch without calls. */

@@ -3,8 +3,8 @@
  * written keys), each as a numeric id and a name. Its header also stores `firstTimedRevision`: the
  * revision and time of the first command that carried a wall-clock time.
  */
-import { isAccessName } from "@quorate/wire";
-import { AUTHOR_TABLE_CAPACITY, TIMER_AUTHOR_NAME } from "../state/authors.ts";
+import { isAccessName, TIMER_AUTHOR_NAME } from "@quorate/wire";
+import { AUTHOR_TABLE_CAPACITY } from "../state/authors.ts";
 import { setSafeInteger } from "../encoding/integers.ts";
 import type { KvState } from "../state/kv-state.ts";
 import { AUTHOR_NUMBER_MAX, STAMP_TIME_MAX_MS } from "../primitives/stamp.ts";

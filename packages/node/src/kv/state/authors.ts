@@ -5,8 +5,6 @@ import { AUTHOR_NUMBER_MAX } from "../primitives/stamp.ts";
 
 export const NO_AUTHOR = 0;
 const ADMIN_AUTHOR = 1;
-/** Numbered like a user's name, which it cannot be. */
-export const TIMER_AUTHOR_NAME = "(timer)";
 
 /**
  * The most user names that {@link Authors} holds. This is several times the maximum number of

@@ -8,6 +8,7 @@ import type { Caller, RequestContext } from "../request-context.ts";
 import { ModuleKeys } from "../../kv/machine/module-keys.ts";
 import { QueryEvaluator } from "../state-machine/query-evaluator.ts";
 import { describeMissingWrite } from "../writes/missing-writes.ts";
+import { ModuleKeyChanges } from "./module-key-changes.ts";
 import { QUERY_WORK_PER_MS, QueryWaiters } from "./query-waiters.ts";
 import { ReadPacer } from "./read-pacer.ts";
 import { type ReadRequests, REVISION_TIMEOUT_MS, tooStaleRefusal } from "./read-requests.ts";
@@ -56,7 +57,7 @@ export class QueryRequests {
   readonly #pacer: ReadPacer;
   /** Null unless the application comes from `defineStateMachine`. */
   readonly #evaluator: QueryEvaluator | null;
-  readonly #moduleKeys: ModuleKeys;
+  readonly #keyChanges: ModuleKeyChanges;
   #lastSeenChangeCount = 0;
   #lastSeenRevision = 0;
 
@@ -65,7 +66,7 @@ export class QueryRequests {
     this.#reads = reads;
     this.#appliedIndexWaits = new RevisionWaits(node.clock);
     this.#answerWaiters = new QueryWaiters(node);
-    this.#moduleKeys = new ModuleKeys(node.store.machine?.keyPrefixes ?? []);
+    this.#keyChanges = new ModuleKeyChanges(new ModuleKeys(node.store.machine?.keyPrefixes ?? []));
     this.#evaluator =
       node.stateMachine === null ? null : new QueryEvaluator(node, node.stateMachine);
     this.#pacer = new ReadPacer(this.#workCounter, node.clock);
@@ -96,9 +97,9 @@ export class QueryRequests {
     const seenRevision = this.#lastSeenRevision;
     this.#lastSeenRevision = this.#node.store.revision;
     if (application.changeCount === this.#lastSeenChangeCount) {
-      if (this.#answerWaiters.hasChecked && this.#haveKeysChanged(seenRevision)) {
-        this.#answerWaiters.recheck();
-      }
+      // Running queries may be about to wait. By then, there could be too many changes to search.
+      const isAwaited = this.#answerWaiters.hasChecked || this.#evaluator?.isBusy === true;
+      if (isAwaited && this.#haveKeysChanged(seenRevision)) this.#answerWaiters.recheck();
       return;
     }
     this.#lastSeenChangeCount = application.changeCount;
@@ -111,11 +112,7 @@ export class QueryRequests {
   }
 
   #haveKeysChanged(afterRevision: number): boolean {
-    const { store } = this.#node;
-    return (
-      store.revision !== afterRevision &&
-      this.#moduleKeys.mayHaveChangedAfter(store.parts, afterRevision)
-    );
+    return this.#keyChanges.mayFollow(afterRevision, this.#node.store);
   }
 
   #whenApplied(index: number, done: ReplyCallback, serve: () => void): void {
@@ -157,6 +154,7 @@ export class QueryRequests {
     this.#evaluator?.add({
       owner: context,
       connection: context,
+      principal: caller.principal,
       call: request.query,
       retry: () => this.#serve(query),
       refuse: done,

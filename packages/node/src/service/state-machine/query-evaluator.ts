@@ -1,8 +1,10 @@
+import type { Principal } from "@quorate/wire";
 import type { BatchResult } from "../../handlers/messages/call-batch.ts";
 import { interruptedReply } from "../../kv/machine/outcome.ts";
 import type { ServiceDependencies } from "../member-parts.ts";
 import type { Refusal } from "../refusal.ts";
 import { CallQueue } from "./call-queue.ts";
+import { nameOf, usersOf } from "./call-user.ts";
 import { FatalCalls } from "./fatal-calls.ts";
 import { StateCopy } from "./state-copy.ts";
 import type { StateMachineParts } from "./state-machine-parts.ts";
@@ -21,6 +23,7 @@ interface Query {
   /** Both are its connection. */
   readonly owner: object;
   readonly connection: object;
+  readonly principal: Principal | null;
   readonly call: Uint8Array;
   done(answer: Uint8Array | null, point: ReadPoint): void;
   /** Called instead of `done`, if the query must pass backpressure and its checks again. */
@@ -43,6 +46,11 @@ export class QueryEvaluator {
     this.#node = node;
     this.#copy = new StateCopy(node, parts, "query", () => this.#runNextBatch());
     this.#fatalCalls = new FatalCalls(node.clock, () => this.#runNextBatch());
+  }
+
+  /** Whether a query is running, or is about to. */
+  get isBusy(): boolean {
+    return !this.#queue.isEmpty;
   }
 
   add(query: Query): void {
@@ -79,7 +87,8 @@ export class QueryEvaluator {
       changeCount: queryable.changeCount,
     };
     const calls = queries.map(({ call }) => call);
-    this.#copy.run({ calls }, (result) => this.#settle(queries, result, point));
+    const users = usersOf(this.#node, queries);
+    this.#copy.run({ calls, users }, (result) => this.#settle(queries, result, point));
   }
 
   #settle(queries: readonly Query[], result: BatchResult, point: ReadPoint): void {
@@ -92,8 +101,11 @@ export class QueryEvaluator {
       const fatal = queries[result.position] as Query;
       const { call } = fatal;
       this.#fatalCalls.noteFatal(fatal, this.#copy.unproductiveMs);
-      // Equal queries fail with it, because its client has been resending it.
-      for (const query of [...this.#queue].filter((one) => Buffer.compare(one.call, call) === 0)) {
+      // Equal queries fail with it, because its client has been resending it. For another user, the
+      // handler may do something else.
+      const isEqual = (one: Query): boolean =>
+        Buffer.compare(one.call, call) === 0 && nameOf(one.principal) === nameOf(fatal.principal);
+      for (const query of [...this.#queue].filter(isEqual)) {
         this.#queue.delete(query);
         query.done(interruptedReply("query", call, result.reason), point);
       }
