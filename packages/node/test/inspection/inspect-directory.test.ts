@@ -139,6 +139,11 @@ test("data inspect: a corrupted write-ahead log is reported, and not moved aside
   const directory = await crashedFollower(t);
   const wal = join(directory, "raft.db-wal");
   place.flipByte(wal, (place.walFrames(wal)[1]?.offset ?? 0) + 100);
+  const before = imageOf(directory).slice(1);
+  const options = { directory, scratchDirectory: temporaryFolder(t), verifiesContent: false };
+  await inspectDirectory({ ...options, onProgress: () => undefined });
+  const others = imageOf(directory).filter((file) => !file.startsWith("raft.db-wal.needed "));
+  assert.deepEqual(others.slice(1), before);
   const report = await examine(t, directory, false);
   assert.equal(report["verdict"], "damaged");
   assert.match(String(report["problem"]), /write-ahead log is corrupted/u);

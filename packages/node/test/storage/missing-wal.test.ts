@@ -40,9 +40,20 @@ async function entryCount(directory: string): Promise<number> {
   return storage.recovered.entries.length;
 }
 
-async function verdictOn(t: TestContext, directory: string): Promise<string> {
+function verify(t: TestContext, directory: string): ReturnType<typeof inspectDirectory> {
   const options = { directory, scratchDirectory: temporaryFolder(t), verifiesContent: true };
-  return (await inspectDirectory({ ...options, onProgress: () => undefined })).verdict;
+  return inspectDirectory({ ...options, onProgress: () => undefined });
+}
+
+async function verdictOn(t: TestContext, directory: string): Promise<string> {
+  return (await verify(t, directory)).verdict;
+}
+
+/** As the `sqlite3` shell does. */
+function absorbWal(directory: string): void {
+  const database = new SqliteDatabase(join(directory, "raft.db"));
+  database.prepare("SELECT commitIndex FROM hard_state").get();
+  database.close();
 }
 
 function lookReadOnly(directory: string): void {
@@ -100,10 +111,45 @@ test("a write-ahead log that was cut short is refused, and left as it is", async
 async function refuseAndAbsorb(directory: string): Promise<void> {
   fs.truncateSync(join(directory, "raft.db-wal"), 32_768);
   await assert.rejects(open(directory), { code: "damaged" });
-  const database = new SqliteDatabase(join(directory, "raft.db"));
-  database.prepare("SELECT commitIndex FROM hard_state").get();
-  database.close();
+  absorbWal(directory);
 }
+
+const WAL_FAULTS: Readonly<Record<string, (wal: string) => void>> = {
+  short: (wal) => fs.truncateSync(wal, 32_768),
+  missing: (wal) => fs.rmSync(wal),
+  damaged: (wal) => fs.writeFileSync(wal, fs.readFileSync(wal).fill(0xff, 100, 200)),
+};
+
+for (const [fault, inflict] of Object.entries(WAL_FAULTS)) {
+  test(`a ${fault} write-ahead log that only data verify has refused stays refused, until it is whole`, async (t) => {
+    const directory = await crashed(t);
+    const wal = join(directory, "raft.db-wal");
+    const whole = fs.readFileSync(wal);
+    inflict(wal);
+    assert.equal(await verdictOn(t, directory), "damaged");
+    assert.equal(await verdictOn(t, directory), "damaged");
+    absorbWal(directory);
+    assert.equal(await verdictOn(t, directory), "damaged");
+    await assert.rejects(open(directory), { code: "damaged", message: /lacks .*raft\.db-wal/u });
+    fs.writeFileSync(wal, whole);
+    assert.equal(await verdictOn(t, directory), "intact");
+    absorbWal(directory);
+    assert.equal(await entryCount(directory), 2);
+  });
+}
+
+test("data verify says what it means that it cannot record its refusal", async (t) => {
+  const directory = await crashed(t);
+  fs.rmSync(join(directory, "raft.db-wal"));
+  const { openSync } = fs;
+  mockBuiltin(t, fs, "openSync", (...given: unknown[]): number => {
+    if (given[0] === join(directory, "raft.db-wal.needed")) throw systemError("EROFS");
+    return Reflect.apply(openSync, fs, given) as number;
+  });
+  const { verdict, advice } = await verify(t, directory);
+  assert.equal(verdict, "damaged");
+  assert.match(advice.join(" "), /could not be written \(EROFS\).*would start without those writes/u);
+});
 
 test("a refused write-ahead log stays refused after a tool has absorbed it, until the loss is accepted", async (t) => {
   const directory = await crashed(t);
