@@ -60,6 +60,8 @@ class Link {
       this.#idleAtMs = Math.max(this.#idleAtMs, this.#nowMs) + FRAME_BYTES / this.#bytesPerMs;
       if (window.isPingDue) this.#ping(sender);
     }
+    // The window may have shrunk below what was sent since the last Ping.
+    if (window.isPingDue) this.#ping(sender);
   }
 
   #ping({ window, pongs }: Sender): void {
@@ -122,6 +124,29 @@ test("send window: a connection that starts late gets a share of a busy link, wh
       assert.ok(Math.min(one, other) >= 0.1 * bytesPerMs, what);
       assert.ok(one + other >= 0.95 * bytesPerMs, what);
       assert.ok(link.queueMs < 100, `${what}: a queue of ${link.queueMs} ms`);
+    }
+  }
+});
+
+test("send window: a megabyte leaves a quiet connection after at most four round trips", () => {
+  const link = new Link(125_000, 60);
+  const sender = link.connect();
+  for (let message = 0; message < 3; message++) {
+    sender.backlogBytes = 1_000_000;
+    link.run(4.5 * link.roundTripMs);
+    assert.equal(sender.backlogBytes, 0);
+    link.run(1000);
+  }
+});
+
+test("send window: six quiet connections that start together on a thin link only double their windows", () => {
+  for (const roundTripMs of [2, 20, 50, 100]) {
+    const link = new Link(500, roundTripMs);
+    const senders = Array.from({ length: 6 }, () => link.connect());
+    for (const sender of senders) sender.backlogBytes = 1_000_000;
+    for (let ms = 0; ms < 5000; ms++) {
+      link.run(1);
+      assert.ok(link.queueMs < 360, `a queue of ${link.queueMs} ms, with ${roundTripMs} ms`);
     }
   }
 });
