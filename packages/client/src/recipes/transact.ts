@@ -10,10 +10,10 @@ import { PassedOptions } from "../arguments/options-argument.ts";
 import type { ClientDependencies } from "../locks/holder.ts";
 import { type Conflict, RetriedCall, TRANSACT_OPTIONS } from "./retried-call.ts";
 import { type ByteSource, keyArgument, valueArgument } from "../arguments/byte-argument.ts";
-import { isUnbounded, type Keys, parseKeysArgument } from "../values/keys.ts";
+import { isUnbounded, type Keys, parseKeysArgument, toLatin1 } from "../values/keys.ts";
 import { storedRecord, type StoredRecord } from "../values/stored-record.ts";
 import type { PutOptions } from "../store/write-options.ts";
-import { ENTRY_DATA_MAX_BYTES, durationOfId, type KeyRange, LIMITS } from "@quorate/wire";
+import { ENTRY_DATA_MAX_BYTES, durationOfId, type KeyRange, LIMITS, StoredDigits } from "@quorate/wire";
 import { UNCONDITIONAL_WRITE_RULES, COMMON_PUT_RULES } from "../arguments/foreign-options.ts";
 import type { ClientCalls } from "../connection/client-calls.ts";
 import { RequestError } from "../runtime/request-error.ts";
@@ -144,6 +144,7 @@ class TxAttempt implements Tx {
   readonly reads: TxReads;
   readonly signal: AbortSignal;
   readonly #writes = new Map<string, Write>();
+  readonly #digits = new StoredDigits();
   #hasEnded = false;
 
   constructor(calls: ClientCalls, call: RetriedCall) {
@@ -178,12 +179,13 @@ class TxAttempt implements Tx {
       if (put !== null) kvs.push(uncommittedRecord(key, put));
     }
     kvs.sort((a, b) => Buffer.compare(a.key, b.key));
-    return { kvs: (limit === 0 ? kvs : kvs.slice(0, limit)).map(withExactJson) };
+    return { kvs: (limit === 0 ? kvs : kvs.slice(0, limit)).map((record) => this.#withExactJson(record)) };
   }
 
   put(key: ByteSource, value: ByteSource, options?: OrDefault<TxPutOptions>): void {
     this.#requireOpen();
-    const [keyBytes, valueBytes] = [keyArgument(key), valueArgument(value)];
+    const keyBytes = keyArgument(key);
+    const valueBytes = this.#withStoredDigits(keyBytes, valueArgument(value));
     let expiry = expiryOptions(new PassedOptions(options, EXPIRY_OPTIONS, PUT_OPTION_RULES));
     const earlierWrite = this.#writes.get(keyId(keyBytes));
     // If this attempt has already written the key, `keepTtl` means the expiry of that write. Copy
@@ -259,6 +261,23 @@ class TxAttempt implements Tx {
     return { compare, success, failure };
   }
 
+  /** What a transaction parses, it may write back. */
+  #withExactJson(record: StoredRecord): StoredRecord {
+    const json = (): unknown => {
+      requireExactJson(record);
+      const parsed = storedRecord(record).json();
+      this.#digits.record(keyId(record.key), record.text());
+      return parsed;
+    };
+    return Object.defineProperty(record, "json", { value: json });
+  }
+
+  #withStoredDigits(key: Uint8Array, value: Uint8Array): Uint8Array {
+    if (!this.#digits.isNeeded) return value;
+    // Latin-1 keeps every byte, whatever the value is.
+    return Buffer.from(this.#digits.restore(keyId(key), toLatin1(value)), "latin1");
+  }
+
   #requireOpen(): void {
     this.signal.throwIfAborted();
     if (this.#hasEnded) throw misuseError("has already returned");
@@ -327,15 +346,3 @@ export function uncommittedRecord(
   const revisions = { createRevision: 0, modRevision: 0, version: 0 };
   return storedRecord({ key, value, ...revisions, lease: shownLease });
 }
-
-/** What a transaction parses, it may write back. */
-function withExactJson(record: StoredRecord): StoredRecord {
-  return Object.defineProperty(record, "json", EXACT_JSON_METHOD);
-}
-
-const EXACT_JSON_METHOD: PropertyDescriptor = {
-  value(this: StoredRecord): unknown {
-    requireExactJson(this);
-    return storedRecord(this).json();
-  },
-};

@@ -156,12 +156,54 @@ test("json: an update or a transaction refuses to parse what it would write back
     assert.equal(String(await stored()), exact);
     await space.put("k", "[0.10000000000000001, 1.500000000000000000000, 0.0e-400]");
     for (const rewrite of rewrites) await rewrite();
-    assert.equal(String(await stored()), "[0.1,1.5,0]");
+    assert.equal(String(await stored()), "[0.10000000000000001,1.5,0]");
     // These are doubles as C prints them, but the first may as well be an amount.
     const printed = '98765432109876.547,0.1,0.10000000000000001,"0.1",9.9999999999999992e+22';
     await space.put("k", `[1.0000000000000000,${printed},0.20000000000000001]`);
     await space.json<unknown[]>().update("k", (list = []) => [...list.slice(1, -1), 0.3, 1]);
     assert.equal(String(await stored()), `[${printed},0.3,1]`);
+  };
+  await scene.until(play());
+});
+
+test("json: a transaction keeps the digits of a number that it moves, and changes no other", async (scene) => {
+  const space = await spaceOf(scene);
+  const stored = { amount: '{"é":98765432109876.547,"rate":0.10000000000000001}', short: "[0.1]" };
+  const play = async (): Promise<void> => {
+    for (const [key, value] of Object.entries(stored)) await space.put(key, value);
+    await space.transact(async (tx) => {
+      const [amount, short] = (await tx.list(ALL_KEYS)).kvs.map((record) => record.json());
+      tx.put("moved", Buffer.from(json(amount)));
+      tx.put("short", json(short));
+      tx.put("text", "a rate of 0.1");
+    });
+    const { kvs } = await space.list(ALL_KEYS);
+    assert.deepEqual(Object.fromEntries(kvs.map((record) => [record.keyText(), record.text()])), {
+      ...stored,
+      moved: stored.amount,
+      text: "a rate of 0.1",
+    });
+  };
+  await scene.until(play());
+});
+
+test("json: an update keeps the fields that its schema ignores, or fails", async (scene) => {
+  const space = await spaceOf(scene);
+  const teams = space.json(z.object({ n: z.int(), users: z.array(z.object({ name: z.string() })) }));
+  const textWith = (n: number): string =>
+    `{"n":${n},"users":[{"name":"ann","email":"a@example.com"}],"sum":98765432109876.547}`;
+  const count = () => teams.update("k", (team) => ({ users: [], ...team, n: (team?.n ?? 0) + 1 }));
+  const play = async (): Promise<void> => {
+    await space.put("k", `\u{FEFF}${textWith(0)}`);
+    const [, result] = await Promise.all([count(), count()]);
+    assert.deepEqual(result.users, [{ name: "ann" }]);
+    await assert.rejects(
+      teams.update("k", () => ({ n: 0, users: [{ name: "bob" }] })),
+      { code: "invalidValue", message: /users\.0\.email.*z\.looseObject/u },
+    );
+    const { found } = await space.get("k");
+    assert.deepEqual(found?.json(), JSON.parse(textWith(2)));
+    assert.match(found?.text() ?? "", /98765432109876\.547/u);
   };
   await scene.until(play());
 });
