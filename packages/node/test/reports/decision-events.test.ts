@@ -116,7 +116,7 @@ test("events: a follower reports whether the leader's exit or a timeout made it 
   assert.match(textsWith(true)[2] ?? "", /term 8: heard nothing from n2 for 300 ms/u);
 });
 
-test("events: in basic Raft election mode, each campaign reports why it started and ended", () => {
+test("events: in basic Raft election mode, each campaign reports why it started, and refusals end none", () => {
   const scene = follower({ config: { plainElections: true } });
   scene.core.expireTimer();
   scene.timeOut();
@@ -124,7 +124,6 @@ test("events: in basic Raft election mode, each campaign reports why it started 
   assert.deepEqual(scene.texts(), [
     "electionStarted: became a candidate in term 8: was told to time out",
     "electionStarted: became a candidate in term 9: had no majority in term 8",
-    "roleChanged: ended its campaign and became a follower: too many refused their votes",
   ]);
 });
 

@@ -16,8 +16,10 @@ type Wording = (followers: readonly string[]) => string;
  */
 export function describeWave(events: readonly TraceEvent[], scene: Scene): string | null {
   const sends = events.filter(isMessageEvent).filter(({ fact }) => fact.kind === "send");
-  const parts = scene.messages.flatMap(({ from, to, verdict }) => {
-    const send = sends.findLast(({ nodeId, fact }) => nodeId === from && fact.peer === to);
+  const parts = scene.messages.flatMap(({ from, to, verdict, label }) => {
+    const send = sends.findLast(
+      ({ nodeId, fact }) => nodeId === from && fact.peer === to && agreesWithLabel(fact, label),
+    );
     const wording = send === undefined || isAboutBookkeeping(send, scene) ? null : wordingOf(send);
     if (send === undefined || wording === null) return [];
     const follower = send.fact.message.type.endsWith("Reply") ? send.nodeId : send.fact.peer;
@@ -31,6 +33,13 @@ export function describeWave(events: readonly TraceEvent[], scene: Scene): strin
   return firstThatFits(
     ...clauses.map((_, omitted) => `${clauses.slice(0, clauses.length - omitted).join("; ")}.`),
   );
+}
+
+/** A link shows one arrow, which may be an earlier reply that is still on its way. */
+function agreesWithLabel({ message }: MessageFact, label: string): boolean {
+  const drawnIndex = /up to (\d+)/u.exec(label)?.[1];
+  if (message.type !== "AppendEntriesReply" || drawnIndex === undefined) return true;
+  return message.matchIndex === Number(drawnIndex);
 }
 
 /** Whether the message carries, acknowledges or commits entries, and all of them are bookkeeping. */
