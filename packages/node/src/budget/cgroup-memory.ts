@@ -1,9 +1,9 @@
 import { readFileSync } from "node:fs";
 
-/** A cgroup (v1 or v2) in which the kernel kills when memory runs out. */
+/** A cgroup in which the kernel kills or throttles processes when memory runs out. */
 export interface LimitedCgroup {
   readonly folder: string;
-  readonly limitBytes: number;
+  readonly version: 1 | 2;
 }
 
 /** The folders of this process's memory cgroup and of its parents. Not all of them need exist. */
@@ -17,8 +17,16 @@ export function cgroupFolders(): string[] {
 
 export function limitedCgroups(folders: readonly string[] = cgroupFolders()): LimitedCgroup[] {
   return folders
-    .map((folder) => ({ folder, limitBytes: readEither(folder, "max", "limit_in_bytes") }))
-    .filter(({ limitBytes }) => isLimit(limitBytes));
+    .flatMap((folder): LimitedCgroup[] => [
+      { folder, version: 1 },
+      { folder, version: 2 },
+    ])
+    .filter((cgroup) => limitOf(cgroup) < Infinity);
+}
+
+/** Whether the kernel kills the other processes of this cgroup with its victim, as in Kubernetes. */
+export function isKilledAsAWhole(folders: readonly string[] = cgroupFolders()): boolean {
+  return folders.some((folder) => readNumber(folder, "oom.group") === 1);
 }
 
 /** No limit shows as 0, as "max", or as a huge number that is not a safe integer. */
@@ -26,23 +34,46 @@ export function isLimit(bytes: number): boolean {
   return bytes > 0 && Number.isSafeInteger(bytes);
 }
 
-/** What the fullest of them has left. Unlike `process.availableMemory()`, it counts cached files as free. */
-export function freeBytesIn(cgroups: readonly LimitedCgroup[]): number {
-  const frees = cgroups.map(({ folder, limitBytes }) => {
-    const statistics = readText(`${folder}/memory.stat`);
-    // In v1, only the totals include the cgroups below, and they come last.
-    const [active, inactive] = ["active", "inactive"].map((list) =>
-      [...statistics.matchAll(new RegExp(`^(?:total_)?${list}_file (\\d+)$`, "gmu"))].at(-1),
+/**
+ * Whether each of them has this much left. Unlike `process.availableMemory()`, it counts as free what
+ * the kernel drops on demand.
+ */
+export function hasFreeBytes(cgroups: readonly LimitedCgroup[], neededBytes: number): boolean {
+  return cgroups.every((cgroup) => {
+    const usedBytes = readNumber(
+      cgroup.folder,
+      cgroup.version === 2 ? "current" : "usage_in_bytes",
     );
-    const cachedBytes = Number(active?.[1] ?? 0) + Number(inactive?.[1] ?? 0);
-    return limitBytes - readEither(folder, "current", "usage_in_bytes") + cachedBytes;
+    const unusedBytes = limitOf(cgroup) - usedBytes;
+    return unusedBytes >= neededBytes || unusedBytes + cachedBytesIn(cgroup) >= neededBytes;
   });
-  return Math.min(...frees);
 }
 
-/** Only one of the two files exists. */
-function readEither(folder: string, v2Name: string, v1Name: string): number {
-  return Number(readText(`${folder}/memory.${v2Name}`) + readText(`${folder}/memory.${v1Name}`));
+/**
+ * Read each time, because a running container can be resized. Above `memory.high` the kernel kills
+ * nobody, but it throttles every process that allocates, the node too.
+ */
+function limitOf({ folder, version }: LimitedCgroup): number {
+  const names = version === 2 ? ["max", "high"] : ["limit_in_bytes"];
+  return Math.min(...names.map((name) => readNumber(folder, name)).filter(isLimit));
+}
+
+/** The contents of files, and the kernel's caches of their names and inodes. */
+function cachedBytesIn({ folder, version }: LimitedCgroup): number {
+  const statistics = readText(`${folder}/memory.stat`);
+  const read = (name: string): number =>
+    Number(new RegExp(`^${name} (\\d+)$`, "mu").exec(statistics)?.[1] ?? 0);
+  // Not `file` or `cache`, which include shared memory and tmpfs.
+  if (version === 2) return read("active_file") + read("inactive_file") + read("slab_reclaimable");
+  // Only the totals include the cgroups below. v1 does not say how much of the kernel's memory is
+  // cache, so all of it counts. If that is too much, the kernel kills only the handlers' process.
+  const kernelBytes = readNumber(folder, "kmem.usage_in_bytes");
+  return read("total_active_file") + read("total_inactive_file") + kernelBytes;
+}
+
+/** 0 if the file is missing, and NaN for "max". */
+function readNumber(folder: string, name: string): number {
+  return Number(readText(`${folder}/memory.${name}`));
 }
 
 /** Empty if the file cannot be read, as on a system without cgroups. */

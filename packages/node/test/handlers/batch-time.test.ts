@@ -28,3 +28,11 @@ test("batch time: a call that computes long, or makes many trips, is the last of
     );
   }
 });
+
+test("batch time: a call is not slow because its node was paused", () => {
+  const time = new BatchTime();
+  time.mayRun(false, 0);
+  time.noteTrip(1);
+  time.noteTrip(4000);
+  assert.equal(time.lastCallMs(4003), 8);
+});

@@ -3,7 +3,11 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { temporaryFolder } from "../../../testkit/src/temporary-folder.ts";
-import { type LimitedCgroup, limitedCgroups } from "../../src/budget/cgroup-memory.ts";
+import {
+  isKilledAsAWhole,
+  type LimitedCgroup,
+  limitedCgroups,
+} from "../../src/budget/cgroup-memory.ts";
 import {
   DECODING,
   IDLE,
@@ -13,6 +17,7 @@ import {
   PROGRESS_LENGTH,
   STEP,
   TIMEOUT_MS,
+  TRIP,
 } from "../../src/handlers/messages/process-messages.ts";
 import { ThreadWatch } from "../../src/handlers/child/thread-watch.ts";
 
@@ -52,6 +57,21 @@ test("thread watch: each call has its own time, and a pause of the process does 
   assert.partialDeepStrictEqual(watch.check(200, 0), { position: 3 });
 });
 
+test("thread watch: a long wait for the node is free, and many short ones are not", () => {
+  const paused = watchAt(3);
+  Atomics.add(paused.progress, TRIP, 1);
+  assert.equal(paused.endsAfterMs(), null);
+  Atomics.add(paused.progress, TRIP, 1);
+  assert.equal(paused.endsAfterMs(), 990);
+
+  const { progress, watch } = watchAt(3);
+  const ends = Array.from({ length: 100 }, (_, check) => {
+    Atomics.store(progress, TRIP, 2 * check + 1);
+    return watch.check(10, 0) !== null;
+  });
+  assert.equal(ends.indexOf(true), 99);
+});
+
 test("thread watch: growth ends the process, but blames no call", () => {
   const { watch } = watchAt(3);
   assert.equal(watch.check(0, 220 * MIB), null);
@@ -60,9 +80,10 @@ test("thread watch: growth ends the process, but blames no call", () => {
 
 for (const [limit, usage, prefix] of [
   ["max", "current", ""],
+  ["high", "current", ""],
   ["limit_in_bytes", "usage_in_bytes", "total_"],
 ]) {
-  test(`thread watch: a process that has grown ends before it fills memory.${limit}, of which cached files are free`, (t) => {
+  test(`thread watch: a process that has grown ends before it fills memory.${limit}, of which cached files and names are free`, (t) => {
     const [folder, unlimited] = [temporaryFolder(t), temporaryFolder(t)];
     writeFileSync(join(folder, `memory.${limit}`), `${512 * MIB}\n`);
     writeFileSync(
@@ -72,11 +93,14 @@ for (const [limit, usage, prefix] of [
     writeFileSync(join(folder, `memory.${usage}`), `${511 * MIB}\n`);
     const { watch } = watchAt(3, limitedCgroups([unlimited, folder, join(folder, "missing")]));
     const ends = (cachedMib: number, residentMib: number): boolean => {
-      const half = (cachedMib * MIB) / 2;
-      const own = prefix === "" ? "" : "inactive_file 0\nactive_file 0\n";
+      const quarter = (cachedMib * MIB) / 4;
+      const names = 2 * quarter;
+      if (prefix !== "") writeFileSync(join(folder, "memory.kmem.usage_in_bytes"), `${names}\n`);
+      const own =
+        prefix === "" ? `slab_reclaimable ${names}\n` : "inactive_file 0\nactive_file 0\n";
       writeFileSync(
         join(folder, "memory.stat"),
-        `${own}${prefix}inactive_file ${half}\n${prefix}active_file ${half}\n`,
+        `${own}${prefix}inactive_file ${quarter}\n${prefix}active_file ${quarter}\n`,
       );
       return watch.check(0, residentMib * MIB) !== null;
     };
@@ -86,5 +110,17 @@ for (const [limit, usage, prefix] of [
     );
     // Ordinary garbage ends it only if that is more than what is left.
     assert.deepEqual([ends(20, 71), ends(20, 72), ends(0, 50)], [false, true, false]);
+    writeFileSync(join(folder, `memory.${limit}`), `${1024 * MIB}\n`);
+    assert.equal(ends(0, 200), false, "the container was resized");
   });
 }
+
+test("cgroup: it is killed as a whole if it or a parent says so", (t) => {
+  const [parent, own, v1] = [temporaryFolder(t), temporaryFolder(t), temporaryFolder(t)];
+  writeFileSync(join(parent, "memory.oom.group"), "1\n");
+  writeFileSync(join(own, "memory.oom.group"), "0\n");
+  assert.deepEqual(
+    [[parent, own], [own], [v1]].map((folders) => isKilledAsAWhole(folders)),
+    [true, false, false],
+  );
+});

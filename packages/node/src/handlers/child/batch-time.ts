@@ -2,6 +2,8 @@
 const BATCH_MAX_MS = 10;
 /** Enough for a batch that looks ahead. Calls that need more trips are slow ones. */
 const FREE_TRIPS_MAX = 12;
+/** The rest of a wait for keys is the node's delay, and does not make a handler a slow one. */
+const CHARGED_TRIP_MAX_MS = 5;
 
 /**
  * Decides when a batch has run long enough. Looking ahead has a time of its own, and the first waits
@@ -28,7 +30,10 @@ export class BatchTime {
   }
 
   noteTrip(durationMs: number): void {
-    if (!this.isLookingAhead && ++this.#tripCount <= FREE_TRIPS_MAX) this.#endMs += durationMs;
+    if (this.isLookingAhead) return;
+    this.#tripCount += 1;
+    if (this.#tripCount <= FREE_TRIPS_MAX) this.#endMs += durationMs;
+    this.#callBeganAtMs += Math.max(0, durationMs - CHARGED_TRIP_MAX_MS);
   }
 
   /** A slow call is the last of its batch. */

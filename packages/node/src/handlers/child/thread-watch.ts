@@ -1,4 +1,4 @@
-import { freeBytesIn } from "../../budget/cgroup-memory.ts";
+import { hasFreeBytes } from "../../budget/cgroup-memory.ts";
 import {
   BATCH_NUMBER,
   type CallPlace,
@@ -12,6 +12,7 @@ import {
   POSITION,
   STEP,
   TIMEOUT_MS,
+  TRIP,
 } from "../messages/process-messages.ts";
 
 const MIB = 2 ** 20;
@@ -25,11 +26,12 @@ const GARBAGE_BYTES = 32 * MIB;
 
 /** Decides when the handlers' thread has taken too much time or memory. */
 export class ThreadWatch {
-  /** How long the thread has been at its current step. */
+  /** How long the thread has been at its current step, without long waits for the node. */
   stalledMs = 0;
   readonly #progress: Int32Array;
   readonly #limits: MemoryLimits;
   #step = 0;
+  #trip = 0;
 
   constructor(progress: Int32Array, limits: MemoryLimits) {
     this.#progress = progress;
@@ -45,7 +47,8 @@ export class ThreadWatch {
     // The thread writes its step first, so an unchanged one means that this place is still current.
     const { place } = this;
     const step = this.#read(STEP);
-    this.stalledMs = step === this.#step ? this.stalledMs + Math.min(elapsedMs, CHECK_MAX_MS) : 0;
+    const chargedMs = this.#charge(elapsedMs);
+    this.stalledMs = step === this.#step ? this.stalledMs + chargedMs : 0;
     this.#step = step;
     const lateness = this.#describeLateness(place.position);
     if (lateness !== null) return { kind: "lastWords", ...place, reason: lateness };
@@ -53,6 +56,17 @@ export class ThreadWatch {
     if (excess === null) return null;
     // Earlier calls may have taken that memory, so only a second try in a new process can tell.
     return { kind: "lastWords", ...place, position: IDLE, reason: excess };
+  }
+
+  /**
+   * A wait for keys that outlasts a check is the node's delay, and is free from then on. Short waits
+   * count, or a handler that reads without end would hardly be charged.
+   */
+  #charge(elapsedMs: number): number {
+    const trip = this.#read(TRIP);
+    const isStillWaiting = trip % 2 !== 0 && trip === this.#trip;
+    this.#trip = trip;
+    return isStillWaiting ? 0 : Math.min(elapsedMs, CHECK_MAX_MS);
   }
 
   #describeLateness(position: number): string | null {
@@ -83,7 +97,7 @@ export class ThreadWatch {
       return `its process grew by more than ${Math.floor(growthMaxBytes / MIB)} MiB of memory`;
     }
     const neededBytes = grownBytes > GARBAGE_BYTES ? FREE_MIN_BYTES : grownBytes;
-    if (grownBytes <= 0 || freeBytesIn(cgroups) >= neededBytes) return null;
+    if (grownBytes <= 0 || hasFreeBytes(cgroups, neededBytes)) return null;
     return `its process grew by ${Math.floor(grownBytes / MIB)} MiB, and the node's memory limit was nearly reached`;
   }
 

@@ -2,7 +2,7 @@ import { readFileSync, realpathSync } from "node:fs";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { hashModuleBytes } from "@quorate/wire/files";
-import type { KeptFile } from "../messages/process-messages.ts";
+import type { KeptFile } from "../messages/kept-file.ts";
 
 /** One version of a state machine's module, without what it imports. */
 export interface ModuleFile extends KeptFile {

@@ -1,8 +1,11 @@
 import { Worker } from "node:worker_threads";
 import { asError } from "@quorate/wire/text";
 import type { EncodedState } from "../../kv/machine/encoded-state.ts";
+import { threadLauncher } from "../messages/kept-file.ts";
 import { resourceLimitsFor } from "../messages/process-messages.ts";
 import type { Listing, ListingJob, SideJob } from "../messages/side-jobs.ts";
+import { keptPrograms } from "./kept-programs.ts";
+import { leaveRemovedFolder } from "./working-folder.ts";
 
 /**
  * Merges and lists states, each in a new thread of the node. The thread lacks the module, so no handler
@@ -10,6 +13,7 @@ import type { Listing, ListingJob, SideJob } from "../messages/side-jobs.ts";
  * so they take turns.
  */
 export class SideJobs {
+  readonly #program = keptPrograms().sideThread;
   readonly #heapMaxBytes: number | null;
   /** The functions that start them. The first one is running. */
   readonly #queue: (() => void)[] = [];
@@ -42,9 +46,10 @@ export class SideJobs {
 
   #run<Result>(job: SideJob, done: (result: Result | Error) => void): void {
     if (this.#isClosed) return;
-    const thread = new Worker(new URL(import.meta.resolve("#side-thread")), {
+    leaveRemovedFolder();
+    const thread = new Worker(threadLauncher(), {
       name: job.kind,
-      workerData: { job },
+      workerData: { program: this.#program, job },
       // It runs none of the user's code, so it gets neither options nor preloaded files.
       execArgv: [],
       env: {},

@@ -1,42 +1,49 @@
+/** Starts a handlers' process, although what the node itself was started from may be gone. */
 import { type ChildProcess, spawn } from "node:child_process";
+import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import type { MemoryLimits, ProcessSettings } from "../messages/process-messages.ts";
+import { processLauncher } from "../messages/kept-file.ts";
+import { keptPrograms } from "./kept-programs.ts";
+import { leaveRemovedFolder } from "./working-folder.ts";
 
-/** Options that decide how a module loads, with and without a value. Others, such as `--eval`, are the host's own. */
-const WITH_VALUE =
-  /^(?:-[rC]|--(?:import|require|conditions|(?:experimental-)?loader|experimental-package-map|disable-warning))(?:=|$)/u;
-const WITHOUT_VALUE =
-  /^--(?:preserve-symlinks|enable-source-maps|no-warnings|no-deprecation|experimental-(?:addon-modules|import-meta-resolve|import-text|stream-iter|vm-modules))$/u;
-
-/** What the handlers' thread needs to load the module as this process does. */
-export function loaderSettings(): Omit<ProcessSettings, "module" | keyof MemoryLimits> {
-  const execArgv = process.execArgv.flatMap((option, at, all) => {
-    if (!WITH_VALUE.test(option)) return WITHOUT_VALUE.test(option) ? option : [];
-    return option.includes("=") ? option : all.slice(at, at + 2);
-  });
-  return {
-    threadUrl: import.meta.resolve("#handler-thread"),
-    argv: process.argv.slice(1),
-    execArgv,
-    nodeOptions: process.env["NODE_OPTIONS"],
-  };
+/** Such a program ignores its arguments, so it would start a copy of itself in place of a handlers' process. */
+export function refuseSingleExecutable(): void {
+  if (!process.getBuiltinModule("node:sea").isSea()) return;
+  const message = "this program is a single executable, which cannot start Node.js for handlers";
+  throw Object.assign(new Error(message), { code: "singleExecutable" });
 }
 
-/** Whether imports keep the path of a symbolic link, instead of following it. */
-export function preservesSymlinks(): boolean {
-  const { execArgv, nodeOptions = "" } = loaderSettings();
-  const options = [...execArgv, ...nodeOptions.split(" ")];
-  return options.includes("--preserve-symlinks") || process.env["NODE_PRESERVE_SYMLINKS"] === "1";
+/**
+ * The ways to start Node.js, best first. An upgrade may have removed the one that runs the node. Linux
+ * can still start that, unless its shared libraries are gone too.
+ */
+export function nodeExecutables(): string[] {
+  const successor = process.env["QUORATE_NODEJS"] || "node";
+  const installed = existsSync(process.execPath) ? process.execPath : successor;
+  return process.platform === "linux" ? ["/proc/self/exe", installed] : [installed];
 }
 
 /** @param name Shows in the list of processes. */
-export function spawnHandlers(name: string, v8Flags: readonly string[]): ChildProcess {
+export function spawnHandlers(
+  executable: string,
+  name: string,
+  v8Flags: readonly string[],
+): ChildProcess {
   const { NODE_OPTIONS: _, WATCH_REPORT_DEPENDENCIES: __, ...env } = process.env;
-  const program = fileURLToPath(import.meta.resolve("#handler-process"));
-  return spawn(process.execPath, [...v8Flags, program, name], {
+  const program = keptPrograms().handlerProcess;
+  // SIGUSR1 would open a debugger to every user of this machine, until the process listens for it.
+  const flags = [...v8Flags, "--disable-sigusr1", "--input-type=module"];
+  leaveRemovedFolder();
+  // The program comes from standard input. Its path is only for the list of processes.
+  const child = spawn(executable, [...flags, "-", fileURLToPath(program.url), name], {
+    argv0: process.execPath,
     env,
     // In a group of its own, which Ctrl-C does not reach.
     detached: true,
-    stdio: ["ignore", "pipe", "pipe", "pipe", "pipe", "pipe"],
+    stdio: ["pipe", "pipe", "pipe", "pipe", "pipe", "pipe"],
   });
+  // A write fails only if the process has ended, which says more.
+  if (child.pid !== undefined)
+    child.stdin.on("error", () => undefined).end(processLauncher(program));
+  return child;
 }
