@@ -9,6 +9,7 @@ import type {
   KeyRange,
   LineagePosition,
   ListingReply,
+  MemberReload,
   ReadEntriesReply,
   ReadListingRequest,
 } from "@quorate/wire";
@@ -196,4 +197,17 @@ export function busiestClients(
   });
   const limits = { timeoutMs: calls.timeoutMs, signal: null };
   return calls.call(0, limits, { ...request, pinnedTo: endpoint });
+}
+
+/** Makes every member load its state machine's module again, and says what each has done. */
+export function reloadModule(
+  client: QuorateClient,
+  timeoutMs: number,
+): Promise<readonly MemberReload[]> {
+  const request = callRequest("Reload", {
+    operationName: "reload",
+    fields: () => ({}),
+    extractResult: ({ members }) => members,
+  });
+  return client.callRunner.call(0, { timeoutMs, signal: null }, request);
 }

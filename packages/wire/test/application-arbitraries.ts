@@ -10,7 +10,10 @@ import {
   sometimesWith,
 } from "./arbitrary-values.ts";
 
-type ApplicationType = `${"Apply" | "Query"}${"" | "Reply"}` | "ReadListing" | "ListingReply";
+type ApplicationType =
+  | `${"Apply" | "Query" | "Reload" | "ReloadStep"}${"" | "Reply"}`
+  | "ReadListing"
+  | "ListingReply";
 
 export function applicationMessages(sessionOperation: fc.Arbitrary<SessionOperation>): {
   readonly [T in ApplicationType]: fc.Arbitrary<MessageOf<T>>;
@@ -40,6 +43,28 @@ export function applicationMessages(sessionOperation: fc.Arbitrary<SessionOperat
       revision: integer,
       appliedIndex: integer,
       answer: orNull(bytes()),
+    }),
+    Reload: message("Reload", { requestId: integer }),
+    ReloadReply: message("ReloadReply", {
+      requestId: integer,
+      members: fc.array(
+        record({
+          id: fc.uuid(),
+          result: fc.constantFrom("switched", "loaded", "failed", "down"),
+          previousHash: orNull(fc.uuid()),
+          moduleHash: orNull(fc.uuid()),
+          problem: orNull(fc.string()),
+        }),
+      ),
+    }),
+    ReloadStep: message("ReloadStep", {
+      requestId: integer,
+      step: fc.constantFrom("load", "switch"),
+    }),
+    ReloadStepReply: message("ReloadStepReply", {
+      requestId: integer,
+      previousHash: fc.uuid(),
+      moduleHash: fc.uuid(),
     }),
     ReadListing: message("ReadListing", {
       requestId: integer,

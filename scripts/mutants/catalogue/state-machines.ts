@@ -95,6 +95,14 @@ export const KEY_ORDER_MUTANTS: readonly Mutant[] = [
     find: "this.#path.writes.flush();",
     replace: "",
   },
+  {
+    rule: "store",
+    test: "packages/node/test/state-machines/reload.test.ts",
+    name: "draft-outlives-its-version",
+    file: `${SOURCE}/service/state-machine/command-evaluator.ts`,
+    find: "isOfOldVersion || ",
+    replace: "",
+  },
   // Ending the chain that early would only cost a load of the state, because an ended chain proposes
   // nothing again. Here it goes on, so an abandoned outcome is proposed again behind the writes.
   {

@@ -586,7 +586,7 @@ test("cluster status: names the members' modules, and a file that they have not 
   assert.equal(mixed.health, "healthy");
   assert.deepEqual(linesOf(mixed), [
     "! The members run different modules: e3b0c44298fc on n1 and n3; 1d on n2.",
-    `! ${path} is not what n2 loaded. Restart one node at a time: quorate restart n2`,
+    `! ${path} is not what n2 loaded. A new path needs a restart of each node, and a changed file only: quorate reload`,
   ]);
   const forgetful = reportWith(old, { ...current, missingCommands: ["renew"] }, old);
   assert.deepEqual(

@@ -14,7 +14,7 @@ import type { NodeTrace } from "../trace/node-trace.ts";
 import type { PeerLinkLimits } from "../transport/link-limits.ts";
 import type { Replacement } from "../transport/succession.ts";
 import type { FailureBoundary } from "./failure-boundary.ts";
-import type { HandlerProcesses } from "../handlers/parent/handler-processes.ts";
+import type { ModuleVersions } from "../handlers/parent/module-versions.ts";
 
 /** A peer's refusal of a connection from this node. */
 export interface PeerRefusal {
@@ -49,7 +49,7 @@ export const PORT_LIMITS: PortLimits = {
 /** The options of `NodeAssembly`, which creates a node's components and connects them to each other. */
 export interface NodeAssemblyOptions extends NodeEnvironment {
   /** Required if the store has a state machine from `defineStateMachine`. The owner closes them. */
-  readonly handlerProcesses?: HandlerProcesses | undefined;
+  readonly handlerProcesses?: ModuleVersions | undefined;
   /**
    * Whether the key-value store has already been loaded from the snapshot in the data directory.
    * Default: false, and the store is empty.

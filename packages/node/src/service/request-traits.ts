@@ -298,6 +298,8 @@ const TRAITS: { readonly [Request in ClientRequest as Request["type"]]: Traits<R
   },
   MoveLeader: { ...DEFAULT_TRAITS, auditDetail: ({ target }) => `to ${target ?? "any voter"}` },
   FinishUpgrade: { ...DEFAULT_TRAITS, auditDetail: ({ dryRun }) => (dryRun ? "dry run" : null) },
+  Reload: DEFAULT_TRAITS,
+  ReloadStep: { ...DEFAULT_TRAITS, auditDetail: ({ step }) => step },
   Found: { ...DEFAULT_TRAITS, audit: "folded" },
   Upload: { ...DEFAULT_TRAITS, audit: "folded" },
   Join: { ...DEFAULT_TRAITS, audit: "folded" },

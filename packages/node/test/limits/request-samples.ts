@@ -70,6 +70,8 @@ export const SAMPLES: {
   ExpireTimer: {},
   AimFault: { fault: { kind: "link", ...LINE, jitterMs: 0 }, ttlMs: 1 },
   ReadLog: { lastIndex: 1, count: 1 },
+  Reload: {},
+  ReloadStep: { step: "switch" },
   ReadListing: { listingId: "a", subject: "state", selector: "a", pageNumber: 1 },
   ReadTrace: { bootId: "b", position: 1 },
   Measure: { durationMs: 0 },

@@ -56,6 +56,8 @@ export const ALLOWED: Readonly<Record<Exclude<ClientRequest["type"], Open>, read
   CloseBackup: ["backup"],
   BusiestClients: [],
   ReadLog: [],
+  Reload: [],
+  ReloadStep: [],
   ReadListing: [],
   ReadTrace: [],
   ChangeAccess: [],

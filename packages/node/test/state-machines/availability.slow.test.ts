@@ -141,7 +141,8 @@ test("a merge that has failed is repeated soon, however small its effects", asyn
   await scene.start(cluster);
   for (let round = 0; round < 6; round++) await cluster.apply("fill", 900_000);
   await scene.runFor(70_000);
-  const runner = cluster.leader?.servingNode?.assembly.stateMachine?.processes ?? assert.fail();
+  const runner =
+    cluster.leader?.servingNode?.assembly.stateMachine?.processes.sideJobs ?? assert.fail();
   let hasFailed = false;
   runner.merge = (_state, done) => {
     hasFailed = Reflect.deleteProperty(runner, "merge");

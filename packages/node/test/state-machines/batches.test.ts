@@ -32,7 +32,7 @@ async function start(scene: Scene, isHeld = false) {
     name: "main",
     hosts: ["n1", "n2", "n3"],
     holdUpgrades: isHeld,
-    createApplication: (boot) => loadSimMachine(boot, DEFINITION(), () => 1),
+    createApplication: (boot) => loadSimMachine(boot, DEFINITION, () => 1),
     onApplied: ({ index, kind, data }) => {
       const command = kind === "command" ? decodeCommand(data) : null;
       if (command?.kind !== "changes" || shared.has(index)) return;

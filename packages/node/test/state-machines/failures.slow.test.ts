@@ -18,11 +18,11 @@ async function start(scene: Scene) {
 function breakRunner(scene: Scene, node: SimNode, what: "merge" | "run"): () => void {
   const runner = node.servingNode?.assembly.stateMachine?.processes ?? assert.fail();
   if (what === "merge") {
-    runner.merge = (_, done) => scene.after(10, () => done(new Error("gone")));
+    runner.sideJobs.merge = (_, done) => scene.after(10, () => done(new Error("gone")));
   } else {
     runner.run = (_, done) => scene.after(10, () => done({ kind: "notLoaded", reason: "gone" }));
   }
-  return () => Reflect.deleteProperty(runner, what);
+  return () => Reflect.deleteProperty(what === "merge" ? runner.sideJobs : runner, what);
 }
 
 const failureOf = (node: SimNode): unknown => node.status()?.stateMachineActivity?.failure;

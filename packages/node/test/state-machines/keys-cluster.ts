@@ -38,7 +38,7 @@ export async function startKeysCluster(scene: Scene, options: Partial<Deployment
     createApplication: (boot) =>
       loadSimMachine(
         boot,
-        keysMachine(),
+        keysMachine,
         (name) => (begun.push(name), name === "slow" ? SLOW_MS : 0.05),
       ),
     ...options,

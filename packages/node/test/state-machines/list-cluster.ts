@@ -139,12 +139,16 @@ export class ListCluster extends Deployment {
         const module = modules.get(boot.settings.machine) ?? {};
         const application = defineList(module)();
         if (module.logsCalls === true) return application;
-        return loadSimMachine(boot, application, (name, call) => {
-          if (name === LOAD) loads.push(boot.settings.machine);
-          else begun.push(name);
-          if (name === "risky" && Buffer.from(call ?? []).includes("fatal")) return "aborts";
-          return (name === LOAD ? module.loadMs : DURATIONS_MS[name]) ?? 1;
-        });
+        return loadSimMachine(
+          boot,
+          () => application,
+          (name, call) => {
+            if (name === LOAD) loads.push(boot.settings.machine);
+            else begun.push(name);
+            if (name === "risky" && Buffer.from(call ?? []).includes("fatal")) return "aborts";
+            return (name === LOAD ? module.loadMs : DURATIONS_MS[name]) ?? 1;
+          },
+        );
       },
       ...options,
     });

@@ -15,7 +15,8 @@ async function start(scene: Scene, sizeBytes: number) {
   await cluster.apply("fill", sizeBytes / 2 - 300_000);
   await cluster.apply("fill", 300_000);
   await scene.runFor(60_000);
-  const runner = cluster.leader?.servingNode?.assembly.stateMachine?.processes ?? assert.fail();
+  const runner =
+    cluster.leader?.servingNode?.assembly.stateMachine?.processes.sideJobs ?? assert.fail();
   const merge = runner.merge.bind(runner);
   const merges = { count: 0, durationMs: MERGE_MS, fails: false };
   runner.merge = (state, done) => {

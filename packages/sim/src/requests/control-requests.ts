@@ -47,6 +47,8 @@ export const CONTROL_REQUEST_GENERATORS: {
     minIndex: drawWholeNumber(random),
     waitMs: random.pick([0, 1, 100]),
   }),
+  Reload: () => ({}),
+  ReloadStep: (random) => ({ step: random.pick(["load", "switch"] as const) }),
   ReadListing: (random) => ({
     listingId: drawHexId(random),
     subject: random.pick(["state", "timers"] as const),

@@ -16,7 +16,7 @@ export function stateMachineFailures(
   }));
 }
 
-/** Trouble with timers. It blocks no restart, because a rolling restart is what repairs it. */
+/** Trouble with timers. It blocks no restart, because a release may come as a rolling restart. */
 export function timerWarnings(
   report: Pick<ClusterReport, "leader" | "nodes">,
 ): { code: "timers"; text: string; remedy: string }[] {

@@ -55,10 +55,6 @@ export class LoggedMachine implements StreamingApplication, QueryHandler {
     return this.#version;
   }
 
-  get keyPrefixes(): readonly string[] {
-    return stateMachineCodeOf(this.#replayer)?.keyPrefixes ?? [];
-  }
-
   /** The module's first command as one types it, with a placeholder if it needs an argument. */
   get firstCommand(): string | undefined {
     const code = stateMachineCodeOf(this.#replayer);

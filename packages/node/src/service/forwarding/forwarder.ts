@@ -96,7 +96,7 @@ export class Forwarder {
     route: MemberRoute,
     request: ClientRequest,
   ): TrackedLink | MemoryRefusal {
-    const needsLeader = request.type !== "Status";
+    const needsLeader = request.type !== "Status" && request.type !== "ReloadStep";
     const callerLinks = this.#linksByCaller.get(context) ?? new Set();
     for (const known of callerLinks) {
       if (known.link.route.bootId === route.bootId && known.needsLeader === needsLeader) {

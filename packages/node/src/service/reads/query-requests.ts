@@ -57,7 +57,9 @@ export class QueryRequests {
   readonly #pacer: ReadPacer;
   /** Null unless the application comes from `defineStateMachine`. */
   readonly #evaluator: QueryEvaluator | null;
-  readonly #keyChanges: ModuleKeyChanges;
+  #keyChanges: ModuleKeyChanges;
+  /** How often the member has changed to another version of its module. */
+  #versionCount = 0;
   #lastSeenChangeCount = 0;
   #lastSeenRevision = 0;
 
@@ -66,7 +68,7 @@ export class QueryRequests {
     this.#reads = reads;
     this.#appliedIndexWaits = new RevisionWaits(node.clock);
     this.#answerWaiters = new QueryWaiters(node);
-    this.#keyChanges = new ModuleKeyChanges(new ModuleKeys(node.store.machine?.keyPrefixes ?? []));
+    this.#keyChanges = followKeysOf(node);
     this.#evaluator =
       node.stateMachine === null ? null : new QueryEvaluator(node, node.stateMachine);
     this.#pacer = new ReadPacer(this.#workCounter, node.clock);
@@ -104,6 +106,14 @@ export class QueryRequests {
     }
     this.#lastSeenChangeCount = application.changeCount;
     this.#evaluator?.onStateChanged();
+    this.#answerWaiters.recheck();
+  }
+
+  /** The new version may read other keys, and answer what the old one could not. */
+  onVersionChanged(): void {
+    this.#versionCount += 1;
+    this.#keyChanges = followKeysOf(this.#node);
+    this.#evaluator?.onVersionChanged();
     this.#answerWaiters.recheck();
   }
 
@@ -151,6 +161,7 @@ export class QueryRequests {
     const { request, context, caller, deadlineMs, done } = query;
     const refusal = access.policy.authorize(request, caller) ?? this.#checkStaleness(query);
     if (refusal !== null) return done(refusal);
+    const versionCount = this.#versionCount;
     this.#evaluator?.add({
       owner: context,
       connection: context,
@@ -170,7 +181,11 @@ export class QueryRequests {
           return done(reply);
         }
         this.#waitForAnswer(query, reply, waitMs);
-        if (store.queryable?.changeCount !== changeCount || this.#haveKeysChanged(revision)) {
+        if (
+          versionCount !== this.#versionCount ||
+          store.queryable?.changeCount !== changeCount ||
+          this.#haveKeysChanged(revision)
+        ) {
           this.#answerWaiters.recheck();
         }
       },
@@ -217,6 +232,10 @@ export class QueryRequests {
     const missingWriteReason = ageMs === UNKNOWN_AGE_MS ? describeMissingWrite(null, driver) : null;
     return missingWriteReason === null ? null : nodeBehindRefusal(missingWriteReason);
   }
+}
+
+function followKeysOf({ stateMachine }: Dependencies): ModuleKeyChanges {
+  return new ModuleKeyChanges(new ModuleKeys(stateMachine?.processes.keyPrefixes ?? []));
 }
 
 function isUnanswered(result: QueryReply | Refusal): boolean {

@@ -94,7 +94,7 @@ export class JournalMerger {
     this.#isBusy = true;
     const { end } = journal;
     const wasFull = this.#isFull;
-    this.#parts.processes.merge(journal.state, (image) => {
+    this.#parts.processes.sideJobs.merge(journal.state, (image) => {
       if (this.#isStopped) return;
       const restMs = Math.max(REST_MIN_MS, REST_FACTOR * (clock.nowMs() - nowMs));
       this.#restEndsAtMs = clock.nowMs() + restMs;

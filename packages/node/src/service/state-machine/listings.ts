@@ -70,10 +70,13 @@ export class Listings {
     if (this.#isBuilding) return null;
     this.#isBuilding = true;
     const { lastErrors } = stateMachine.activity;
-    stateMachine.processes.list({ ...journal.state, subject, selector, lastErrors }, (listing) => {
-      this.#isBuilding = false;
-      if (!this.#isStopped) this.#keep(key, listing);
-    });
+    stateMachine.processes.sideJobs.list(
+      { ...journal.state, subject, selector, lastErrors },
+      (listing) => {
+        this.#isBuilding = false;
+        if (!this.#isStopped) this.#keep(key, listing);
+      },
+    );
     return null;
   }
 

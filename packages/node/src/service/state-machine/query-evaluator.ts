@@ -68,6 +68,11 @@ export class QueryEvaluator {
     if (this.#isInUse) this.#copy.catchUpSoon();
   }
 
+  onVersionChanged(): void {
+    this.#copy.discard();
+    this.onStateChanged();
+  }
+
   stop(): void {
     this.#copy.stop();
     this.#fatalCalls.stop();

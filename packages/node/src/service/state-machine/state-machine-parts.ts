@@ -1,4 +1,4 @@
-import type { HandlerProcesses } from "../../handlers/parent/handler-processes.ts";
+import type { ModuleVersions } from "../../handlers/parent/module-versions.ts";
 import { MachineActivity } from "../../handlers/parent/machine-activity.ts";
 import type { LoggedMachine } from "../../kv/machine/logged-machine.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
@@ -8,13 +8,13 @@ import { assert } from "../../raft/index.ts";
 export interface StateMachineParts {
   /** The replicated state, which is also the store's `machine`. */
   readonly machine: LoggedMachine;
-  readonly processes: HandlerProcesses;
+  readonly processes: ModuleVersions;
   readonly activity: MachineActivity;
 }
 
 export function stateMachinePartsOf(
   { machine }: KvStateMachine,
-  processes: HandlerProcesses | undefined,
+  processes: ModuleVersions | undefined,
 ): StateMachineParts | null {
   if (machine === null) return null;
   assert(processes !== undefined, "a state machine needs the processes of its handlers");

@@ -1,5 +1,4 @@
 import { mayBeLeaseOfCommands } from "../../kv/machine/command-writes.ts";
-import type { LoggedMachine } from "../../kv/machine/logged-machine.ts";
 import { ModuleKeys } from "../../kv/machine/module-keys.ts";
 import { hasFeature } from "../../kv/primitives/features.ts";
 import type { ServiceDependencies } from "../member-parts.ts";
@@ -24,24 +23,18 @@ export class WriteOrder {
   ordersLeases = false;
   readonly #node: ServiceDependencies;
   readonly #path: WritePath;
-  readonly #prefixes: readonly Uint8Array[];
-  readonly #keys: ModuleKeys;
   readonly #onAwaited: () => void;
+  /** Those of the open draft, or of the last one. */
+  #prefixes: readonly Uint8Array[] = [];
+  #keys = new ModuleKeys([]);
   #draft: "none" | "beforeBarrier" | "open" = "none";
   #expireLeases: (() => void) | null = null;
 
-  constructor(
-    node: ServiceDependencies,
-    machine: LoggedMachine,
-    path: WritePath,
-    onAwaited: () => void,
-  ) {
+  constructor(node: ServiceDependencies, path: WritePath, onAwaited: () => void) {
     this.#node = node;
     this.#path = path;
-    this.#prefixes = machine.keyPrefixes.map((prefix) => Buffer.from(prefix));
-    this.#keys = new ModuleKeys(this.#prefixes);
     this.#onAwaited = onAwaited;
-    if (this.#prefixes.length > 0) path.window.mustWait = (request) => this.#mustWait(request);
+    path.window.mustWait = (request) => this.#mustWait(request);
   }
 
   /** False until the writes that waited for the last draft are in the log, so that they cannot starve. */
@@ -55,9 +48,11 @@ export class WriteOrder {
   }
 
   /** Call just before the barrier is proposed. */
-  beginDraft(): void {
+  beginDraft(keyPrefixes: readonly string[]): void {
     // A batched write that was admitted is not in the log yet.
     this.#path.writes.flush();
+    this.#prefixes = keyPrefixes.map((prefix) => Buffer.from(prefix));
+    this.#keys = new ModuleKeys(this.#prefixes);
     this.#draft = "beforeBarrier";
     this.ordersLeases = hasFeature(this.#node.store, "sparedLeases");
   }
@@ -89,7 +84,7 @@ export class WriteOrder {
   }
 
   #mustWait(request: WriteRequest): boolean {
-    if (this.#draft === "none") return false;
+    if (this.#draft === "none" || this.#prefixes.length === 0) return false;
     // Until the barrier is applied, the store cannot tell which keys a lease will have.
     if (request.type === "LeaseRevoke" && this.#draft === "beforeBarrier") return true;
     if (!this.#mayWriteKeys(request)) return false;

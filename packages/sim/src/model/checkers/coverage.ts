@@ -226,6 +226,7 @@ export const STATE_MACHINE_MARKS = [
   "handlerProcessesKilled",
   "fatalCallsFailed",
   "fatalTimersRun",
+  "modulesReloaded",
   "loggedCommandsDenied",
   "staleEntriesSkipped",
   "journalsCompacted",
