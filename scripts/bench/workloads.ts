@@ -211,6 +211,12 @@ export const WORKLOADS: readonly Workload[] = [
   ...getWorkloads("256", [16, 256, 160_000]),
   ...getWorkloads("1000", [64, 1000, 160_000]),
   createWorkload("watch", `puts seen by ${WATCHERS} watchers`, "watch", [4, 16, 4000]),
+  // As in a deployment, where each watcher is a program of its own.
+  createWorkload("watch-apart", `puts seen by ${WATCHERS} watchers, a connection each`, "watch", [
+    WATCHERS,
+    16,
+    4000,
+  ]),
   createWorkload("lock", "one lock, 16 contenders", "lock", [4, 16, 600]),
   createWorkload("txn", "compare-and-put transactions, 256 clients", "txn", [16, 256, 20_000]),
   // etcd has no increment, so its clients loop on compare-and-put.

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
+import { op } from "@quorate/client/lib";
 import { LocalNodes } from "./local-nodes.ts";
 import { measureFailovers, QUEUE_MACHINE } from "./queue-failover.ts";
 
@@ -12,13 +13,15 @@ const USAGE = `Usage: node --conditions=@quorate/source scripts/measure/state-ma
        node --conditions=@quorate/source scripts/measure/state-machine.ts --queue COUNT [--seconds 60]
 
 The first form compares a state machine with the store, each on fresh clusters, in three rounds. Its commands
-of 256 clients run for --seconds. With --keys it has that many accounts, as keys. The second builds a state of that many objects, loads it,
+of 256 clients run for --seconds. With --keys it has that many accounts, as keys, and its commands are also compared
+with transactions that write the same keys. The second builds a state of that many objects, loads it,
 and counts the elections. The third keeps that many objects in a busy queue,
 and measures the time from a leader's kill to the next put and the next command.
 `;
 const BASE_PORT = 7641;
 const CHUNK = 5000;
 const ACCOUNTS = 1000;
+const AGAINST_TRANSACTIONS = "commands or transactions of the same keys, 256 clients";
 const LEDGER_MACHINE = `({ accounts: new Map() })
   .command("open", Number, ({ accounts }, count) => {
     while (count-- > 0) accounts.set(accounts.size, { name: "user" + accounts.size, balance: 0 });
@@ -120,6 +123,31 @@ async function measureMachine(busyMs: number): Promise<Figures> {
   }
 }
 
+/** Two different accounts, because a transaction may write a key only once. */
+function drawPair(count: number): number[] {
+  const first = Math.floor(Math.random() * count);
+  return [first, (first + 1 + Math.floor(Math.random() * (count - 1))) % count];
+}
+
+/** Transactions per second that write the keys and values of a transfer, on as many accounts. */
+async function measureTransactions(
+  nodes: LocalNodes,
+  busyMs: number,
+  count: number,
+): Promise<number> {
+  const write = (accounts: readonly number[]): Promise<unknown> =>
+    nodes.client.txn({
+      success: accounts.map((n) =>
+        op.put(`account/${n}`, JSON.stringify({ name: `user${n}`, balance: 0 })),
+      ),
+    });
+  for (let at = 0; at < count; at += 128) {
+    await write(Array.from({ length: Math.min(128, count - at) }, (_, n) => at + n));
+  }
+  await load(() => write(drawPair(count)), 64, 2000);
+  return await load(() => write(drawPair(count)), 256, busyMs);
+}
+
 async function measureKeys(busyMs: number, count: number): Promise<Figures> {
   const nodes = new LocalNodes(".", BASE_PORT, false, writeModule(KEYS_MACHINE));
   try {
@@ -127,35 +155,43 @@ async function measureKeys(busyMs: number, count: number): Promise<Figures> {
     for (let at = 0; at < count; at += 128) {
       await app.apply("open", [at, Math.min(count, at + 128)]);
     }
-    const draw = (): number => Math.floor(Math.random() * count);
-    return await measureCalls(
+    const figures = await measureCalls(
       nodes,
-      () => app.apply("transfer", [draw(), draw()]),
-      () => app.query("balance", draw()),
+      () => app.apply("transfer", drawPair(count)),
+      () => app.query("balance", Math.floor(Math.random() * count)),
       busyMs,
     );
+    return { ...figures, [AGAINST_TRANSACTIONS]: figures["commands or puts, 256 clients"] ?? 0 };
   } finally {
     await nodes.remove();
   }
 }
 
-async function measureStore(): Promise<Figures> {
+async function measureStore(busyMs: number, keyCount: number | null): Promise<Figures> {
   const nodes = new LocalNodes(".", BASE_PORT);
   try {
     const put: Call = (n) => nodes.client.put(`account/${n % ACCOUNTS}`, String(n));
     await Promise.all(Array.from({ length: ACCOUNTS }, (_, n) => put(n)));
-    return await measureCalls(nodes, put, (n) => nodes.client.get(`account/${n % ACCOUNTS}`), 5000);
+    const get: Call = (n) => nodes.client.get(`account/${n % ACCOUNTS}`);
+    const figures = await measureCalls(nodes, put, get, 5000);
+    if (keyCount === null) return figures;
+    return {
+      ...figures,
+      [AGAINST_TRANSACTIONS]: await measureTransactions(nodes, busyMs, keyCount),
+    };
   } finally {
     await nodes.remove();
   }
 }
 
 /** Prints each round, and then the medians as a Markdown table. */
-async function compareWithStore(measure: () => Promise<Figures>): Promise<void> {
+async function compareWithStore(busyMs: number, keyCount: number | null): Promise<void> {
+  const measure = (): Promise<Figures> =>
+    keyCount === null ? measureMachine(busyMs) : measureKeys(busyMs, keyCount);
   const machine: Figures[] = [];
   const store: Figures[] = [];
   for (const rounds of [store, machine, machine, store, store, machine]) {
-    const figures = await (rounds === store ? measureStore() : measure());
+    const figures = await (rounds === store ? measureStore(busyMs, keyCount) : measure());
     rounds.push(figures);
     print({ of: rounds === store ? "store" : "state machine", ...figures });
   }
@@ -226,7 +262,5 @@ else if (values.queue !== undefined) {
 } else {
   // Commands run long enough to pay for their merges, which come after 60,000 of them.
   const busyMs = 1000 * Number(values.seconds ?? 30);
-  await compareWithStore(() =>
-    values.keys === undefined ? measureMachine(busyMs) : measureKeys(busyMs, Number(values.keys)),
-  );
+  await compareWithStore(busyMs, values.keys === undefined ? null : Number(values.keys));
 }
