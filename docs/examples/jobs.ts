@@ -13,7 +13,7 @@ const ATTEMPTS_MAX = 5;
 // The dead letter must fit into what one command may write, or its job could never end.
 const Body = z.string().max(100_000);
 const ErrorText = z.string().transform((text) => text.slice(0, 1000));
-const Job = z.object({ id: z.string(), body: Body, failures: z.int32() });
+const Job = z.looseObject({ id: z.string(), body: Body, failures: z.int32() });
 const Failure = z.object({ worker: z.string(), error: ErrorText });
 type Job = z.infer<typeof Job>;
 

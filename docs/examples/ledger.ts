@@ -12,8 +12,9 @@ import { z } from "zod";
 const DAY_MS = 86_400_000;
 
 const Balance = z.int();
-const Account = z.object({ balance: Balance });
-const Ranked = Account.extend({ name: z.string() });
+// Loose, so that a transfer keeps the fields that a later version adds.
+const Account = z.looseObject({ balance: Balance });
+const Ranked = z.object({ balance: Balance, name: z.string() });
 const Open = z.object({ name: z.string(), amount: z.int32().min(0) });
 const Transfer = z.object({
   from: z.string(),
@@ -35,8 +36,9 @@ const rankKey = (name: string, balance: number): string =>
 const balanceOf = (state: State, { get }: Pick<KeyReader, "get">, name: string) =>
   (get(`accounts/${name}`, Account) ?? state.accounts.get(name))?.balance;
 
-function putAccount({ put }: Keys, name: string, balance: number): void {
-  put(`accounts/${name}`, json({ balance }));
+function putAccount({ put }: Keys, name: string, account: { balance: number }): void {
+  const { balance } = account;
+  put(`accounts/${name}`, json(account));
   put(rankKey(name, balance), json({ name, balance }));
 }
 
@@ -45,8 +47,8 @@ function add(state: State, keys: Keys, name: string, amount: number): void {
   const account = keys.get(`accounts/${name}`, Account);
   if (account !== undefined) {
     keys.delete(rankKey(name, account.balance));
-    putAccount(keys, name, account.balance + amount);
-  } else if (state.accounts.size === 0) putAccount(keys, name, amount);
+    putAccount(keys, name, { ...account, balance: account.balance + amount });
+  } else if (state.accounts.size === 0) putAccount(keys, name, { balance: amount });
   // Until `migrate`, a member with the earlier version may lead, and it knows only the Map.
   else state.accounts.set(name, { balance: (state.accounts.get(name)?.balance ?? 0) + amount });
 }
@@ -77,8 +79,8 @@ export default defineStateMachine(initial, { keyPrefixes: ["accounts/", "largest
   .command(
     "migrate",
     ({ accounts }, _, context) => {
-      for (const [name, { balance }] of accounts.entries().take(50).toArray()) {
-        putAccount(context, name, balance);
+      for (const [name, account] of accounts.entries().take(50).toArray()) {
+        putAccount(context, name, account);
         accounts.delete(name);
       }
       if (accounts.size > 0) context.schedule("migrate", 0, "migrate");

@@ -4,7 +4,7 @@ import { z } from "zod";
 
 const Seat = z.object({ seat: z.string(), user: z.string() });
 const Hold = Seat.extend({ forMs: z.int32().min(0).default(600_000) });
-const Taken = z.object({ status: z.enum(["held", "sold"]), user: z.string() });
+const Taken = z.looseObject({ status: z.enum(["held", "sold"]), user: z.string() });
 
 // oxlint-disable-next-line import/no-default-export -- The daemon runs the default export.
 export default defineStateMachine({}, { keyPrefixes: ["seats/"] })
@@ -23,5 +23,5 @@ export default defineStateMachine({}, { keyPrefixes: ["seats/"] })
     const taken = get(`seats/${seat}`, Taken);
     if (taken?.status !== "held" || taken.user !== user) throw new RefusalError("notHeld");
     cancel(seat);
-    put(`seats/${seat}`, json({ status: "sold", user }));
+    put(`seats/${seat}`, json({ ...taken, status: "sold" }));
   });

@@ -56,8 +56,14 @@ test("mirror table: entries are plain frozen objects that share their getters, b
     return row;
   };
   const [a, b] = [await entryOf("a"), await entryOf("b")];
-  assert.deepEqual(Object.getOwnPropertyDescriptor(a, "value"), Object.getOwnPropertyDescriptor(b, "value"));
-  assert.deepEqual(Object.getOwnPropertyDescriptor(a, "record"), Object.getOwnPropertyDescriptor(b, "record"));
+  assert.deepEqual(
+    Object.getOwnPropertyDescriptor(a, "value"),
+    Object.getOwnPropertyDescriptor(b, "value"),
+  );
+  assert.deepEqual(
+    Object.getOwnPropertyDescriptor(a, "record"),
+    Object.getOwnPropertyDescriptor(b, "record"),
+  );
   a.value.fill(0);
   a.record.value.fill(0);
   assert.deepEqual(a, { key: "a", value: Uint8Array.of(97), record: a.record });

@@ -13,7 +13,13 @@ import { type ByteSource, keyArgument, valueArgument } from "../arguments/byte-a
 import { isUnbounded, type Keys, parseKeysArgument, toLatin1 } from "../values/keys.ts";
 import { storedRecord, type StoredRecord } from "../values/stored-record.ts";
 import type { PutOptions } from "../store/write-options.ts";
-import { ENTRY_DATA_MAX_BYTES, durationOfId, type KeyRange, LIMITS, StoredDigits } from "@quorate/wire";
+import {
+  ENTRY_DATA_MAX_BYTES,
+  durationOfId,
+  type KeyRange,
+  LIMITS,
+  StoredDigits,
+} from "@quorate/wire";
 import { UNCONDITIONAL_WRITE_RULES, COMMON_PUT_RULES } from "../arguments/foreign-options.ts";
 import type { ClientCalls } from "../connection/client-calls.ts";
 import { RequestError } from "../runtime/request-error.ts";
@@ -179,7 +185,9 @@ class TxAttempt implements Tx {
       if (put !== null) kvs.push(uncommittedRecord(key, put));
     }
     kvs.sort((a, b) => Buffer.compare(a.key, b.key));
-    return { kvs: (limit === 0 ? kvs : kvs.slice(0, limit)).map((record) => this.#withExactJson(record)) };
+    return {
+      kvs: (limit === 0 ? kvs : kvs.slice(0, limit)).map((record) => this.#withExactJson(record)),
+    };
   }
 
   put(key: ByteSource, value: ByteSource, options?: OrDefault<TxPutOptions>): void {

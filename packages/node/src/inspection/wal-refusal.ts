@@ -38,7 +38,9 @@ export function carryOverWalRefusal(directory: StoppedDirectory, scratchFolder: 
     ];
   }
   if (neededBytes === null) return [];
-  return [`If you have the whole ${WAL_FILE}, put it back. Until then, ${REFUSAL_FILE} keeps the node from starting.`];
+  return [
+    `If you have the whole ${WAL_FILE}, put it back. Until then, ${REFUSAL_FILE} keeps the node from starting.`,
+  ];
 }
 
 /** The size of the WAL that the directory needs, in decimal, or null if its WAL was not refused. */

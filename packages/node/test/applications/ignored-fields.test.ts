@@ -42,19 +42,28 @@ test("ignored fields: a field that was deleted, renamed or replaced does not com
     assert.deepEqual(await rewrite(schema, { old: 1, x: 1 }, { n: 2 }), { n: 2, x: 1 });
   }
   assert.equal(await rewrite(Count.nullable(), { n: 1, x: 1 }, null), null);
-  const Shape = z.object({ is: z.literal("a") }).or(z.object({ is: z.literal("b"), x: z.int().optional() }));
+  const Shape = z
+    .object({ is: z.literal("a") })
+    .or(z.object({ is: z.literal("b"), x: z.int().optional() }));
   assert.deepEqual(await rewrite(Shape, { is: "a", x: 1, y: 2 }, { is: "b" }), { is: "b", y: 2 });
 });
 
 const Users = z.array(z.object({ name: z.string(), n: z.int() }));
-const [ANN, BOB, CY] = ["ann", "bob", "cy"].map((name, n) => ({ name, n })) as [object, object, object];
+const [ANN, BOB, CY] = ["ann", "bob", "cy"].map((name, n) => ({ name, n })) as [
+  object,
+  object,
+  object,
+];
 const withMail = (user: object): object => ({ ...user, mail: (user as { name: string }).name });
 const STORED = [ANN, BOB].map(withMail);
 
 test("ignored fields: follow their item when a list is edited, sorted, filtered or extended", async () => {
   for (const written of [
     [ANN, { ...BOB, n: 0 }],
-    [{ ...ANN, n: 7 }, { ...BOB, n: 7 }],
+    [
+      { ...ANN, n: 7 },
+      { ...BOB, n: 7 },
+    ],
     [BOB, ANN],
     [BOB],
     [],
@@ -67,10 +76,20 @@ test("ignored fields: follow their item when a list is edited, sorted, filtered 
 
 test("ignored fields: never go to another item, and are never lost in doubt", async () => {
   const Reversed = Users.transform((users) => users.toReversed());
-  const twins = [{ n: 1, x: 1 }, { n: 1, x: 2 }];
+  const twins = [
+    { n: 1, x: 1 },
+    { n: 1, x: 2 },
+  ];
   for (const [schema, stored, written] of [
     [Users, STORED, [CY, BOB]],
-    [Users, STORED, [{ ...BOB, n: 0 }, { ...ANN, n: 1 }]],
+    [
+      Users,
+      STORED,
+      [
+        { ...BOB, n: 0 },
+        { ...ANN, n: 1 },
+      ],
+    ],
     [Reversed, STORED, [BOB, ANN]],
     [z.array(Count), twins, [{ n: 1 }]],
   ] as const) {

@@ -189,7 +189,9 @@ test("json: a transaction keeps the digits of a number that it moves, and change
 
 test("json: an update keeps the fields that its schema ignores, or fails", async (scene) => {
   const space = await spaceOf(scene);
-  const teams = space.json(z.object({ n: z.int(), users: z.array(z.object({ name: z.string() })) }));
+  const teams = space.json(
+    z.object({ n: z.int(), users: z.array(z.object({ name: z.string() })) }),
+  );
   const textWith = (n: number): string =>
     `{"n":${n},"users":[{"name":"ann","email":"a@example.com"}],"sum":98765432109876.547}`;
   const count = () => teams.update("k", (team) => ({ users: [], ...team, n: (team?.n ?? 0) + 1 }));

@@ -67,6 +67,25 @@ test("key reads: a schema gives checked JSON that cannot be changed in place", a
   await assert.rejects(machine.apply("tag"), /not extensible/u);
 });
 
+test("key reads: a number that a command writes back keeps its digits", async () => {
+  const Counted = z.looseObject({ n: z.int() });
+  const machine = testStateMachine(
+    defineStateMachine({}, PREFIXES)
+      .command("count", (_, __, { get, put }) => {
+        const counted = get("k/a", Counted);
+        put("k/a", json({ ...counted, n: 1 }));
+      })
+      .command("copy", (_, __, { range, put }) => {
+        for (const [, counted] of range({ prefix: "k/a" }, Counted)) put("k/b", json(counted));
+      })
+      .command("set", (_, __, { put }) => put("k/c", json([0.1]))),
+  );
+  const textWith = (n: number): string => `{"n":${n},"é":[98765432109876.547,0.10000000000000001]}`;
+  machine.put("k/a", textWith(0));
+  for (const name of ["count", "copy", "set"] as const) await machine.apply(name);
+  assert.deepEqual([...machine.keys.values()], [textWith(1), textWith(1), "[0.1]"]);
+});
+
 test("key reads: a slip fails the call, and says what to write", async () => {
   const machine = testStateMachine(keysMachine);
   const binary = Buffer.from("k/\u00FF", "latin1");

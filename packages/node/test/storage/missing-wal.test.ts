@@ -148,7 +148,10 @@ test("data verify says what it means that it cannot record its refusal", async (
   });
   const { verdict, advice } = await verify(t, directory);
   assert.equal(verdict, "damaged");
-  assert.match(advice.join(" "), /could not be written \(EROFS\).*would start without those writes/u);
+  assert.match(
+    advice.join(" "),
+    /could not be written \(EROFS\).*would start without those writes/u,
+  );
 });
 
 test("a refused write-ahead log stays refused after a tool has absorbed it, until the loss is accepted", async (t) => {

@@ -4,12 +4,14 @@ import {
   LIMITS,
   readReplyValue,
   type StateMachineCode,
+  StoredDigits,
 } from "@quorate/wire";
 import type { CallTransaction } from "../object-state/call-transaction.ts";
 import type { LeanRoot } from "../object-state/effects.ts";
 import type { CommandTerms, NextTimer } from "../messages/call-batch.ts";
 import type { KeyReader, ReadingBatch } from "./key-reader.ts";
 import { AFTER_UPGRADE, type KeyView } from "./key-view.ts";
+import { bytesOf, byteStringOf } from "../../kv/machine/byte-strings.ts";
 import { checkTtl, KeyWrites } from "../../kv/machine/key-writes.ts";
 import {
   moveTimer,
@@ -37,6 +39,8 @@ type RunningTimer = NextTimer & { readonly chain: TimerChain };
 export class CommandScope {
   /** Null until the command writes a key. */
   writes: KeyWrites | null = null;
+  /** Of the values that the command has parsed, as byte strings. */
+  readonly digits: StoredDigits = new StoredDigits();
   readonly changedTimers: [id: string, chain?: TimerChain | undefined][] = [];
   readonly #code: StateMachineCode;
   readonly #transaction: CallTransaction;
@@ -77,7 +81,7 @@ export class CommandScope {
         if (ttlMs !== null && this.#terms.draft?.mayUseLeases === false) {
           throw new RangeError(AFTER_UPGRADE);
         }
-        this.#openWrites().put(key, value, ttlMs);
+        this.#openWrites().put(key, this.#withStoredDigits(key, value), ttlMs);
       },
       delete: (key: unknown, options?: unknown): void => {
         if (typeof options === "object") {
@@ -164,6 +168,11 @@ export class CommandScope {
     const errorReply = this.#code.run("command", call, () => null);
     if (errorReply === null) return { name, input: new Uint8Array(call.subarray(name.length)) };
     throw new TypeError(`it cannot schedule that: ${String(readReplyValue(errorReply))}`);
+  }
+
+  #withStoredDigits(key: unknown, value: unknown): unknown {
+    if (!this.digits.isNeeded) return value;
+    return bytesOf(this.digits.restore(byteStringOf(key), byteStringOf(value, "value")));
   }
 
   #openWrites(): KeyWrites {

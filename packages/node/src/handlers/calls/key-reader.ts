@@ -5,6 +5,7 @@ import {
   KEY_MAX_BYTES,
   LIMITS,
   type StateMachineCode,
+  type StoredDigits,
 } from "@quorate/wire";
 import { errorText } from "@quorate/wire/text";
 import {
@@ -29,7 +30,7 @@ export interface ReadingBatch {
 }
 
 /** Null for a query. */
-type Writer = { readonly writes: KeyWrites | null } | null;
+type Writer = { readonly writes: KeyWrites | null; readonly digits: StoredDigits } | null;
 
 /** One call's `get` and `range`. They need no `this`, so a handler may destructure them. */
 export class KeyReader {
@@ -52,7 +53,7 @@ export class KeyReader {
     const value = own === undefined ? this.#batch.view.get(key) : own;
     if (value === null) return undefined;
     this.#count(0, value.length);
-    return decode(this.#batch.code, key, value, schema);
+    return this.#decode(key, value, schema);
   };
 
   readonly range = (keys: unknown, schema?: unknown): IteratorObject<[unknown, unknown]> => {
@@ -104,11 +105,17 @@ export class KeyReader {
     for (const pair of this.#batch.view.range(bounds, new Map(this.#writer?.writes?.values))) {
       isEmpty = false;
       this.#count(1, pair[0].length + pair[1].length);
-      yield [decodeKey(pair[0]), decode(this.#batch.code, pair[0], pair[1], schema)];
+      yield [decodeKey(pair[0]), this.#decode(pair[0], pair[1], schema)];
       this.#transaction.beforeRead();
     }
     // An empty range costs a trip too, so a loop over such ranges must reach the limit.
     if (isEmpty) this.#count(1, bounds.from.length);
+  }
+
+  #decode(key: string, value: string, schema: unknown): unknown {
+    const decoded = decode(this.#batch.code, key, value, schema);
+    if (schema !== undefined) this.#writer?.digits.record(key, value);
+    return decoded;
   }
 
   #count(keyCount: number, sizeBytes: number): void {
