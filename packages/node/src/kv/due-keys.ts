@@ -5,8 +5,8 @@ import { sortedByKey } from "./mvcc/sort-versions.ts";
 import type { KvState } from "./state/kv-state.ts";
 
 /**
- * Once an entry has deleted this many keys, it leaves the others to the next entry, so that writes
- * can get in between. The number is part of the data format.
+ * Once an entry has deleted or spared this many keys, it leaves the others to the next entry, so
+ * that writes can get in between. The number is part of the data format.
  */
 export const EXPIRED_KEYS_PER_ENTRY = 10_000;
 
@@ -29,29 +29,37 @@ export function* deleteDueKeys(state: KvState, command: Maintenance): Steps {
 }
 
 /**
- * Takes whole groups out of the index, up to the first one with a spared key. Keys that were written
- * together with one TTL, such as a record and its index key, thus disappear together.
+ * Takes whole groups out of the index, and leaves those that have a spared key. Keys that were
+ * written together with one TTL, such as a record and its index key, thus disappear together.
  */
 function* takeDueVersions(
-  { versions, pacer, expiries }: KvState,
+  state: KvState,
   { expireThroughMs = -1, sparedPrefixes = [] }: Maintenance,
 ): Steps<number[]> {
-  const spared = new ModuleKeys(sparedPrefixes);
+  const { versions, pacer, expiries } = state;
+  const sparedKeys = new ModuleKeys(sparedPrefixes);
   const due: number[] = [];
-  while (expiries.earliestMs <= expireThroughMs && due.length < EXPIRED_KEYS_PER_ENTRY) {
+  const spared: number[] = [];
+  while (
+    expiries.earliestMs <= expireThroughMs &&
+    due.length + spared.length < EXPIRED_KEYS_PER_ENTRY
+  ) {
     const groupStart = due.length;
     const firstOfGroup = expiries.first;
+    let isSpared = false;
     while (expiries.count > 0 && expiries.compare(expiries.first, firstOfGroup) === 0) {
       const version = expiries.first;
-      if (spared.has(versions.keyOf(version))) {
-        for (const taken of due.splice(groupStart)) expiries.add(taken);
-        return due;
-      }
+      isSpared ||= sparedKeys.has(versions.keyOf(version));
       expiries.remove(version);
       due.push(version);
       versions.work += WORK_PER_KEY;
       if (pacer.shouldYield) yield;
     }
+    if (isSpared) for (const version of due.splice(groupStart)) spared.push(version);
+  }
+  for (const version of spared) {
+    expiries.add(version);
+    if (pacer.shouldYield) yield;
   }
   return due;
 }

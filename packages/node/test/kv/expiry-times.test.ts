@@ -116,7 +116,7 @@ test("expiry times: an entry leaves a backlog to the next, but never parts the k
   assert.equal(store.machine.keyCount, 0);
 });
 
-test("expiry times: a spared key stays with the keys of its write, and with all later ones", () => {
+test("expiry times: a spared key stays with the keys of its write, and holds up no others", () => {
   for (const group of [
     ["a", "b", "m/1"],
     ["m/1", "b", "a"],
@@ -126,7 +126,7 @@ test("expiry times: a spared key stays with the keys of its write, and with all 
     putAt(store, NOON + 1, ...group);
     putAt(store, NOON + 2, "late");
     store.apply(maintenance(NOON + 2, "m/"));
-    assert.deepEqual(changesFrom(store, 4), ["4 delete early expired"]);
+    assert.deepEqual(changesFrom(store, 4), ["4 delete early expired", "4 delete late expired"]);
     store.apply(maintenance(NOON + 2, "m/"));
     assert.equal(store.machine.revision, 4);
     store.apply(maintenance(NOON + 2));

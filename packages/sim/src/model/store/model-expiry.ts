@@ -28,11 +28,13 @@ export function dueKeys(
     .toSorted((a, b) => timeInId(a.lease) - timeInId(b.lease) || a.modRevision - b.modRevision);
   const groups = Map.groupBy(inOrder, ({ lease, modRevision }) => `${lease} ${modRevision}`);
   const due: ByteText[] = [];
+  let seenCount = 0;
   for (const group of groups.values()) {
+    if (seenCount >= KEYS_PER_ENTRY) break;
+    seenCount += group.length;
     const keys = group.map(({ key }) => key);
     const isSpared = keys.some((key) => sparedPrefixes.some((prefix) => key.startsWith(prefix)));
-    if (isSpared || due.length >= KEYS_PER_ENTRY) break;
-    due.push(...keys);
+    if (!isSpared) due.push(...keys);
   }
   return due.toSorted((a, b) => (a < b ? -1 : 1));
 }
