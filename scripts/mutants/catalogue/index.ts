@@ -6,6 +6,7 @@ import { COUNTER_MUTANTS } from "./counters.ts";
 import { DATA_SAFETY_MUTANTS } from "./data-safety.ts";
 import { ELECTION_MUTANTS } from "./elections.ts";
 import { ETCD_API_MUTANTS } from "./etcd-api.ts";
+import { EXPIRY_MUTANTS } from "./expiry.ts";
 import { scenarioMutants } from "./textbook-scenarios.ts";
 import { GENERATED_REQUEST_MUTANTS } from "./generated-requests.ts";
 import { MEMBER_MUTANTS } from "./members.ts";
@@ -34,6 +35,7 @@ const OF_RULES: readonly Mutant[] = [
   ...RARE_INTERLEAVING_MUTANTS,
   ...SIMULATOR_MUTANTS,
   ...STORE_MUTANTS,
+  ...EXPIRY_MUTANTS,
   ...COUNTER_MUTANTS,
   ...GENERATED_REQUEST_MUTANTS,
   ...APPLICATION_MUTANTS,

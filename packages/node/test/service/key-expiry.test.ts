@@ -98,6 +98,17 @@ test("key expiry: an outage counts against a TTL, but its grace period lets a he
   assert.deepEqual([has(leader, "heartbeat"), has(leader, "token")], [true, false]);
 });
 
+test("key expiry: a successor goes on with a grace period that the log shows", () => {
+  const leader = leaderAt();
+  put(leader, "token", 2000);
+  stall(leader, 20_000);
+  leader.clock.pass(3000);
+  // Only the leader that has seen the outage remembers it.
+  leader.clusterClock.lastStall = null;
+  leader.clock.pass(3000);
+  assert.ok(has(leader, "token"));
+});
+
 test("key expiry: a stall that leases get no grace period for spares the keys that came due in it", () => {
   const leader = leaderAt();
   put(leader, "other", 600_000);
