@@ -243,6 +243,7 @@ const NODE_STATUS: Shape<NodeStatus> = {
   historyBytes: orNull(integer),
   historyShortenedBy: fc.constantFrom(null, "quota", "history-bytes"),
   leases: integer,
+  expiringKeys: integer,
   watches: integer,
   lastBackupAtMs: fc.option(integer),
   faultsAllowed: fc.boolean(),
@@ -397,17 +398,13 @@ const { transaction, answer } = fc.letrec<{
   }),
 }));
 
-const expired = fc.constant("expired");
+const EXPIRED = { reason: "expired" } as const;
+const eventFields = { kv: keyRecord, prevKv: orNull(keyRecord) };
 const watchEvent: fc.Arbitrary<WatchEvent> = fc.oneof(
-  record({ type: fc.constantFrom("put", "delete"), kv: keyRecord, prevKv: orNull(keyRecord) }),
-  record({
-    type: fc.constant("delete"),
-    kv: keyRecord,
-    prevKv: orNull(keyRecord),
-    reason: expired,
-  }),
+  record({ type: fc.constant("put"), ...eventFields }),
+  sometimesWith(record({ type: fc.constant("delete"), ...eventFields }), fc.constant(EXPIRED)),
 );
-const changeFields = { kv: keyRecord, timeMs: orNull(integer), user: orNull(name) };
+const recordedChange = record({ kv: keyRecord, timeMs: orNull(integer), user: orNull(name) });
 
 const sessionOperation: fc.Arbitrary<SessionOperation> = record({
   sessionId: integer,
@@ -687,10 +684,7 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
     requestId: integer,
     revision: integer,
     compactRevision: integer,
-    changes: fc.array(
-      fc.oneof(record(changeFields), record({ ...changeFields, reason: expired })),
-      few,
-    ),
+    changes: fc.array(sometimesWith(recordedChange, fc.constant(EXPIRED)), few),
     rest: orNull(historyCursor),
   }),
   ...overviewMessages,
@@ -782,10 +776,7 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
   ),
   GetReply: message("GetReply", {
     requestId: integer,
-    found: fc.oneof(
-      orNull(found),
-      fc.tuple(found, integer).map(([value, expiresAtMs]) => ({ ...value, expiresAtMs })),
-    ),
+    found: orNull(sometimesWith(found, record({ expiresAtMs: integer }))),
     revision: integer,
     appliedIndex: integer,
     ageMs: measure,

@@ -179,7 +179,7 @@ function sampleStoreCommands(key: Uint8Array): KvCommand[] {
 
 function sampleMachineCommands(key: Uint8Array): KvCommand[] {
   const writes = new KeyWrites([""]);
-  writes.put("a", key, 2000);
+  writes.put("a", key, { expiresAtMs: 2000 });
   writes.put("b", key, null);
   writes.delete("key");
   const body = encodeOutcome(key, new Uint8Array(0), writes.encode());

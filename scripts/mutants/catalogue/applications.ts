@@ -27,7 +27,7 @@ export const OUTAGE_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "outages-are-charged-to-leases",
     file: "packages/node/src/service/writes/outages.ts",
-    find: "if (downMs <= this.#outageThresholdMs) return false;",
+    find: "if (!this.isStall(downMs)) return false;",
     replace: "if (downMs <= Infinity) return false;",
     test: OUTAGES,
   },

@@ -2,6 +2,7 @@ import type { Mutant } from "../mutant.ts";
 
 const STORE = "packages/node/test/kv/expiry-times.test.ts";
 const LEADER = "packages/node/test/service/key-expiry.test.ts";
+const HANDLERS = "packages/node/test/state-machines/key-reads.test.ts";
 const CLOCK = "packages/node/test/service/majority-clock.test.ts";
 
 /** Mutants of the rules by which keys expire: see decision 55. */
@@ -110,5 +111,21 @@ export const EXPIRY_MUTANTS: readonly Mutant[] = [
     find: "if (sparedPrefixes.length === 0) this.#continueBacklog(expiry);",
     replace: "if (sparedPrefixes.length === 0) return;",
     test: LEADER,
+  },
+  {
+    rule: "store",
+    name: "handler-misses-an-expiry-time-in-flight",
+    file: "packages/node/src/handlers/calls/key-view.ts",
+    find: "earlier === undefined ? own : earlier.lifetime",
+    replace: "own",
+    test: HANDLERS,
+  },
+  {
+    rule: "store",
+    name: "draft-keeps-sharing-leases-after-the-upgrade",
+    file: "packages/node/src/service/state-machine/write-order.ts",
+    find: 'this.hasExpiryTimes !== hasFeature(store, "expiryTimes")',
+    replace: "false",
+    test: HANDLERS,
   },
 ];

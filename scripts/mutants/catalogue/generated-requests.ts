@@ -33,7 +33,7 @@ export const GENERATED_REQUEST_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "generated-load-detaches-keys-from-leases",
     file: "packages/node/src/kv/state/kv-state.ts",
-    find: "if (lease !== null) leases.attach(lease, slot);",
+    find: "leases.attach(lease, slot);",
     replace: "",
     test: "packages/node/test/kv/generated/round-trip.slow.test.ts",
   },

@@ -119,7 +119,7 @@ export const KEY_ORDER_MUTANTS: readonly Mutant[] = [
     ...KEY_READS,
     name: "expiry-ignores-the-draft",
     file: `${SOURCE}/maintenance/housekeeper.ts`,
-    find: "order?.sparedPrefixes ?? []",
+    find: "this.#node.router?.writeOrder?.sparedPrefixes ?? []",
     replace: "[]",
   },
   {

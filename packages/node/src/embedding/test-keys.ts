@@ -1,9 +1,10 @@
 import { bytesOf, textOf, latin1 } from "../kv/machine/byte-strings.ts";
+import { deleteDueKeys } from "../kv/due-keys.ts";
 import { type KeyAnswer, type KeyRead, answerReads } from "../kv/machine/handler-reads.ts";
 import { decodeKeyWrites, type KeyWrite } from "../kv/machine/key-writes.ts";
 import { applyCommandWrites } from "../kv/machine/command-writes.ts";
 import { visitRange } from "../kv/mvcc/key-range.ts";
-import { leaseIdOf } from "../kv/primitives/lease-id.ts";
+import { NO_SLOT } from "../kv/mvcc/version-table.ts";
 import { KvState } from "../kv/state/kv-state.ts";
 
 /** The keys of a `testStateMachine`, in a node's own store. A TTL ends exactly, and no history is kept. */
@@ -11,12 +12,19 @@ export class TestKeys {
   /** As UTF-8. */
   readonly texts: Map<string, string> = new Map();
   readonly #state = new KvState();
+  #timeMs = 0;
   #seenChangeCount = 0;
 
   readonly readKeys = (reads: readonly KeyRead[]): KeyAnswer => {
     const { versions, revision } = this.#state;
-    return answerReads(versions, reads, { revision, listsLeasedKeys: false });
+    const remainingMsOf = (version: number): number => versions.expiryOf(version) - this.#timeMs;
+    return answerReads(versions, reads, { revision, listsLeasedKeys: false, remainingMsOf });
   };
+
+  /** @param key A byte string. */
+  has(key: string): boolean {
+    return this.#state.versions.find(bytesOf(key)) !== NO_SLOT;
+  }
 
   /** @param encoded By `KeyWrites`. */
   write(encoded: Uint8Array | null): void {
@@ -25,25 +33,27 @@ export class TestKeys {
 
   setTime(timeMs: number): void {
     const state = this.#state;
-    state.clusterTimeMs = timeMs;
-    for (const { id } of state.leases.leasesExpiredAt(timeMs)) state.endLease(id);
+    this.#timeMs = timeMs;
+    while (state.earliestExpiryMs <= timeMs) {
+      state.write(deleteDueKeys(state, { expireThroughMs: timeMs }));
+      state.revision += 1;
+    }
     this.#followChanges();
   }
 
-  /** Both must have the same time. */
   copyTo(other: TestKeys): void {
-    const { versions, leases, revision, clusterTimeMs } = this.#state;
+    const { versions, revision } = this.#state;
     const all = { key: bytesOf("\0"), rangeEnd: bytesOf("\0") };
     visitRange(versions, all, { revision, sub: Infinity }, (version) => {
-      const lease = leases.find(leaseIdOf(versions.fieldsOf(version)) ?? "");
-      const ttlMs = lease === null ? null : lease.endsAtMs - clusterTimeMs;
-      other.#apply([[versions.keyOf(version), versions.viewOf(version).slice(), ttlMs]]);
+      const expiresAtMs = versions.expiryOf(version);
+      const lifetime = expiresAtMs === Infinity ? null : { expiresAtMs };
+      other.#apply([[versions.keyOf(version), versions.viewOf(version).slice(), lifetime]]);
       return true;
     });
   }
 
   #apply(writes: readonly KeyWrite[]): void {
-    applyCommandWrites(this.#state, writes, (nowMs, ttlMs) => nowMs + ttlMs);
+    applyCommandWrites(this.#state, writes);
     this.#followChanges();
   }
 

@@ -4,6 +4,8 @@ import { ModuleKeys } from "./machine/module-keys.ts";
 import { sortedByKey } from "./mvcc/sort-versions.ts";
 import type { KvState } from "./state/kv-state.ts";
 
+type Expiry = Pick<Maintenance, "expireThroughMs" | "sparedPrefixes">;
+
 /**
  * Once an entry has deleted or spared this many keys, it leaves the others to the next entry, so
  * that writes can get in between. The number is part of the data format.
@@ -17,7 +19,7 @@ const WORK_PER_KEY = 30;
  * Deletes the keys that a `maintain` entry finds due, in key order and as the next revision. The
  * caller increments the revision if there were any.
  */
-export function* deleteDueKeys(state: KvState, command: Maintenance): Steps {
+export function* deleteDueKeys(state: KvState, command: Expiry): Steps {
   const { versions, pacer } = state;
   const due = yield* takeDueVersions(state, command);
   const sorted = yield* sortedByKey(versions, due, pacer);
@@ -34,7 +36,7 @@ export function* deleteDueKeys(state: KvState, command: Maintenance): Steps {
  */
 function* takeDueVersions(
   state: KvState,
-  { expireThroughMs = -1, sparedPrefixes = [] }: Maintenance,
+  { expireThroughMs = -1, sparedPrefixes = [] }: Expiry,
 ): Steps<number[]> {
   const { versions, pacer, expiries } = state;
   const sparedKeys = new ModuleKeys(sparedPrefixes);

@@ -11,7 +11,7 @@ test("etcd leases: the ids of TTLs are not granted, revoked or renewed, but thei
   await using cluster = await startEtcdCluster({ size: 1 });
   using client = new EtcdClient(cluster.endpoints[0] ?? "");
   const refusal = { code: Code.invalidArgument };
-  for (const id of [asTtlLeaseId("1"), expiryId(Date.now() + HOUR_MS), durationId(HOUR_MS)]) {
+  for (const id of [asTtlLeaseId("1"), expiryId(HOUR_MS), durationId(HOUR_MS)]) {
     await assert.rejects(client.call("LeaseGrant", { id, ttl: 600 }), refusal);
     await assert.rejects(client.call("LeaseRevoke", { id }), refusal);
     const keepAlives = client.stream("LeaseKeepAlive");

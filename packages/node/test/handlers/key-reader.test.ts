@@ -129,10 +129,46 @@ test("testStateMachine: a TTL ends at its time, before a timer of that time, and
   );
 });
 
+test("testStateMachine: keepTtl and expiresInMs see a command's own writes", async () => {
+  const machine = testStateMachine(keysMachine);
+  const keep = { keepTtl: true };
+  machine.put("k/old", "1", { ttlMs: 5000 });
+  machine.advance(1000);
+  machine.put("k/old", "2", keep);
+  const results = await machine.apply("steps", [
+    ["put", "k/old", "3", keep],
+    ["put", "k/new", "1", { ttlMs: 9000 }],
+    ["put", "k/new", "2", keep],
+    ["put", "k/plain", "1"],
+    ["put", "k/plain", "2", keep],
+    ...["old", "new", "plain", "none"].map((name): Step => ["expiresInMs", `k/${name}`]),
+  ]);
+  assert.deepEqual(results.slice(5), ["4000", "9000", "Infinity", "null"]);
+  for (const [steps, message] of [
+    [[["put", "k/none", "", keep]], /keepTtl needs a key that exists, and "k\/none"/u],
+    [
+      [
+        ["delete", "k/old"],
+        ["put", "k/old", "", keep],
+      ],
+      /needs a key that exists/u,
+    ],
+    [[["put", "k/old", "", { ...keep, ttlMs: 5000 }]], /either ttlMs or keepTtl/u],
+    [[["put", "k/old", "", { keepTtl: "yes" }]], /true or false/u],
+  ] as [Step[], RegExp][]) {
+    await assert.rejects(machine.apply("steps", steps), message);
+  }
+  assert.throws(() => machine.put("k/none", "", keep), /needs a key that exists/u);
+  machine.advance(3999);
+  assert.deepEqual(await machine.query("steps", [["expiresInMs", "k/old"]]), ["1"]);
+  machine.advance(1);
+  assert.deepEqual([...machine.keys.keys()], ["k/new", "k/plain"]);
+});
+
 test("command TTLs: a lease that is full, or is somebody else's, leads on to another", () => {
   const [state, twin] = [new KvState(), new KvState()];
   const put = (on: KvState, key: string): void =>
-    applyCommandWrites(on, [[Buffer.from(key), Buffer.alloc(0), 5000]]);
+    applyCommandWrites(on, [[Buffer.from(key), Buffer.alloc(0), { ttlMs: 5000 }]]);
   put(twin, "first");
   const [takenId = ""] = twin.leases.ids();
   state.leases.add({ id: takenId, owner: 0, ttlMs: 2000, endsAtMs: 2000 });
@@ -161,7 +197,11 @@ function runBatch(
   const state = new KvState();
   for (let n = 0; n < 1000; n++) {
     applyCommandWrites(state, [
-      [Buffer.from(`k/${n === 0 ? "leased" : n}`), Buffer.from(String(n)), n === 0 ? 5000 : null],
+      [
+        Buffer.from(`k/${n === 0 ? "leased" : n}`),
+        Buffer.from(String(n)),
+        n === 0 ? { ttlMs: 5000 } : null,
+      ],
     ]);
   }
   const trips: (readonly KeyRead[])[] = [];
@@ -184,6 +224,7 @@ function runBatch(
       answerReads(state.versions, reads, {
         revision: state.revision,
         listsLeasedKeys: !mayUseLeases,
+        remainingMsOf: () => 5000,
       })
     ),
     ...more,
@@ -299,7 +340,7 @@ test("key reads: a range passes deleted keys with the same work in both directio
     if (!isKept(n)) applyCommandWrites(state, [[keyOf(n), null, null]]);
   }
   const scan = (limit: number) => {
-    const point = { revision: state.revision, listsLeasedKeys: false };
+    const point = { revision: state.revision, listsLeasedKeys: false, remainingMsOf: () => 0 };
     const workBefore = state.versions.work;
     const numbers: number[] = [];
     for (let read: KeyRead | null = ["k/", "k0", limit]; read !== null;) {

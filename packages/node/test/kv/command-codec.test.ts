@@ -99,7 +99,7 @@ test("KvCommand: spared prefixes and a command's TTL match their golden bytes", 
     assert.equal(decodeCommand(maintain(prefix)).kind, "invalid");
   }
   const writes = new KeyWrites(["k"]);
-  writes.put("k", "v", 2000);
+  writes.put("k", "v", { ttlMs: 2000 });
   assert.equal(hex(writes.encode() ?? bytes("")), "00000008020000000007d06b" + "0000000176");
 });
 
@@ -107,7 +107,12 @@ test("KvCommand: a command's writes round-trip with their TTLs, and the last wri
   const write = fc.tuple(
     fc.uint8Array({ maxLength: 1, max: 3 }).map((rest) => Uint8Array.of(107, ...rest)),
     fc.option(fc.uint8Array({ maxLength: 9 })),
-    fc.option(fc.integer({ min: 2000, max: TTL_MAX_MS })),
+    fc.option(
+      fc.oneof(
+        fc.integer({ min: 2000, max: TTL_MAX_MS }).map((ttlMs) => ({ ttlMs })),
+        fc.integer({ min: 0, max: TTL_MAX_MS }).map((expiresAtMs) => ({ expiresAtMs })),
+      ),
+    ),
   );
   await fc.assert(
     fc.property(fc.array(write, { minLength: 1 }), (given) => {

@@ -104,10 +104,10 @@ test("key reads: a write to a module's key waits for a slow command, and no othe
   assert.deepEqual([doneCount, await read("k/a")], [3, undefined]);
 });
 
-test("key reads: the end of a TTL waits for a command that has read its key, and keys that are due before it expire meanwhile", async (scene) => {
+test("key reads: the end of a TTL waits for a command that has read its key, and other keys expire meanwhile", async (scene) => {
   const { app, client, run, read } = await startKeysCluster(scene);
-  await scene.until(client.put("other", "x", { ttlMs: 2000 }));
   await scene.until(client.put("k/client", "x", { ttlMs: 2000 }));
+  await scene.until(client.put("other", "x", { ttlMs: 2000 }));
   await run(["put", "k/command", "x", { ttlMs: 2000 }]);
   const slow = app.apply("slow", [
     ["get", "k/client"],
@@ -191,6 +191,53 @@ test("key reads: a held cluster orders reads of plain keys, and takes leases and
   await scene.runFor(2000 + PROMPT_MS);
   assert.equal(await read("k/brief"), undefined);
   assert.equal(leader(), before);
+});
+
+const KEEP = { keepTtl: true };
+
+test("command TTLs: keepTtl and expiresInMs see writes in flight, and a client's time or lease", async (scene) => {
+  const { app, client, run } = await startKeysCluster(scene);
+  const record = async (key: string) => (await scene.until(client.list(key))).kvs[0];
+  const lease = await scene.until(client.grantLease(60_000, { keepAlive: false }));
+  await scene.until(client.put("k/leased", "old", { lease: lease.id }));
+  await scene.until(client.put("k/timed", "old", { ttlMs: 40_000 }));
+  const timed = await record("k/timed");
+  const keys = ["k/leased", "k/timed", "k/new"];
+  const touch = keys.flatMap((key): Step[] => [
+    ["put", key, "new", KEEP],
+    ["expiresInMs", key],
+  ]);
+  const calls: Step[][] = [[["put", "k/new", "old", { ttlMs: 20_000 }]], touch, touch];
+  const replies = await scene.until(Promise.all(calls.map((steps) => app.apply("steps", steps))));
+  const asked = await scene.until(
+    app.query(
+      "steps",
+      keys.map((key) => ["expiresInMs", key]),
+    ),
+  );
+  for (const results of [...replies.slice(1), asked ?? []]) {
+    const seconds = results
+      .filter((one) => one !== "undefined")
+      .map((ms) => Math.ceil(Number(ms) / 1000));
+    assert.deepEqual(seconds, [60, 40, 20]);
+  }
+  assert.equal((await record("k/leased"))?.lease, lease.id);
+  assert.equal((await record("k/timed"))?.expiresAtMs, timed?.expiresAtMs);
+  await scene.runFor(20_000 + PROMPT_MS);
+  assert.deepEqual(await run(["range", { prefix: "k/" }]), ["k/leased,new k/timed,new"]);
+});
+
+test("command TTLs: while data format 15 is held, they share leases, and keepTtl waits for the finish", async (scene) => {
+  const { client, run, read, leader } = await startKeysCluster(scene, { heldAtLevel: 14 });
+  const put = (key: string): Step => ["put", key, "x", { ttlMs: 20_000 }];
+  assert.deepEqual(await run(put("k/old"), ["expiresInMs", "k/old"]), ["undefined", "20000"]);
+  await assert.rejects(run(["put", "k/old", "y", KEEP]), /data format 16: .* finish-upgrade/u);
+  await scene.until(client.finishUpgrade());
+  await run(put("k/new"), ["put", "k/old", "y", KEEP]);
+  const { store } = leader();
+  assert.deepEqual([store.leaseCount, store.expiringKeyCount, await read("k/old")], [1, 1, "y"]);
+  await scene.runFor(21_000 + PROMPT_MS);
+  assert.equal(store.keyCount, 0);
 });
 
 test("key reads: a query that waits runs again for a client's put and an expiry, and not for other keys", async (scene) => {

@@ -64,7 +64,7 @@ export class KeyChecker {
 
   /** Call after the entry's changes have been recorded. */
   checkEntry(data: Uint8Array, result: KvResult | null, store: KvStateMachine): void {
-    if (this.#heldUntilRevision === Infinity && hasFeature(store, "commandTtl")) {
+    if (this.#heldUntilRevision === Infinity && hasFeature(store, "expiryTimes")) {
       const command = decodeCommand(data);
       const isBarrier = command.kind === "machine" && command.step === "barrier";
       if (isBarrier) this.#heldUntilRevision = store.revision;
@@ -182,6 +182,11 @@ function runOnModel(keys: Keys, step: Step, value: string): string {
   if (step.kind === "get" || step.kind === "range") return read(keys, step);
   if (step.kind === "putIfAbsent" && keys.has(step.key)) {
     return read(keys, { kind: "get", key: step.key });
+  }
+  if (step.kind === "touch") {
+    const stored = keys.get(step.key);
+    if (stored !== undefined) keys.set(step.key, { ...stored, value });
+    return stored === undefined ? "" : String(stored.isLeased);
   }
   if (step.kind === "delete") keys.delete(step.key);
   else keys.set(step.key, { value, isLeased: step.kind === "putIfAbsent" });

@@ -1,4 +1,5 @@
 import type { CommandHandlerContext } from "@quorate/client/lib";
+import { KEEPS_AFTER_UPGRADE } from "@quorate/node/internal/handlers/calls/held-ttls";
 import { AFTER_UPGRADE } from "@quorate/node/internal/handlers/calls/key-view";
 import type { SeededRandom } from "@quorate/wire/random";
 
@@ -28,6 +29,8 @@ export type ReadStep = RangeStep | { readonly kind: "get"; readonly key: string 
 export type Step =
   | ReadStep
   | { readonly kind: "put" | "delete"; readonly key: string }
+  /** Overwrites a key that exists with `keepTtl`. Its result says whether the key will end. */
+  | { readonly kind: "touch"; readonly key: string }
   | { readonly kind: "putIfAbsent"; readonly key: string; readonly ttlMs: number };
 
 /** What a handler did to the shared keys, and saw of them. */
@@ -69,6 +72,7 @@ export function drawSteps(random: SeededRandom): Step[] {
     if (random.chance(0.3)) {
       return { kind: "putIfAbsent", key: random.pick(TTL_KEYS), ttlMs: drawTtlMs(random) };
     }
+    if (random.chance(0.3)) return { kind: "touch", key: random.pick(ALL_KEYS) };
     const key = random.pick(random.chance(0.95) ? BUSY_KEYS : ALL_KEYS);
     return { kind: random.pick(["put", "put", "delete"] as const), key };
   });
@@ -88,7 +92,7 @@ export function runRead(
 }
 
 export function runStep(
-  context: Pick<CommandHandlerContext, "get" | "range" | "put" | "delete">,
+  context: Pick<CommandHandlerContext, "get" | "range" | "expiresInMs" | "put" | "delete">,
   step: Step,
   value: string,
 ): string {
@@ -99,11 +103,18 @@ export function runStep(
       if (found === "") context.put(step.key, value, { ttlMs: step.ttlMs });
       return found;
     }
+    if (step.kind === "touch") {
+      const remainingMs = context.expiresInMs(step.key);
+      if (remainingMs === null) return "";
+      context.put(step.key, value, { keepTtl: true });
+      return String(remainingMs < Infinity);
+    }
     if (step.kind === "put") context.put(step.key, value);
     else context.delete(step.key);
     return "";
   } catch (error) {
-    if (error instanceof RangeError && error.message.endsWith(AFTER_UPGRADE)) return NEEDS_UPGRADE;
+    const message = error instanceof RangeError ? error.message : "";
+    if (message.endsWith(AFTER_UPGRADE) || message === KEEPS_AFTER_UPGRADE) return NEEDS_UPGRADE;
     throw error;
   }
 }

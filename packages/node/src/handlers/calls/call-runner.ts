@@ -74,7 +74,7 @@ export class CallRunner {
       .map((prefix) => byteStringOf(prefix));
     this.#parts = parts;
     this.#root = root;
-    this.#reading = { view: keys, code, prefixes };
+    this.#reading = { view: keys, code, prefixes, ttlStartMs: batch.commands?.ttlStartMs ?? 0 };
     this.#queryTimeMs = batch.timeMs ?? 0;
     this.#terms = batch.commands ?? null;
   }
@@ -216,7 +216,8 @@ export class CallRunner {
   ): Parameters<BoundHandler>[1] {
     const reader = new KeyReader(this.#reading, transaction, scope);
     if (scope === null) {
-      const context = { get: reader.get, range: reader.range, timeMs: this.#queryTimeMs, user };
+      const { get, range, expiresInMs } = reader;
+      const context = { get, range, expiresInMs, timeMs: this.#queryTimeMs, user };
       return context;
     }
     const running =
@@ -277,7 +278,7 @@ export class CallRunner {
     const { keys, timerIndex } = this.#parts;
     if (effects.length > 0) applyEffects(this.#root, [effects]);
     if (scope === null) return encodeOutcome(reply, effects);
-    if (scope.writes !== null) keys.addOutcome(scope.writes.values);
+    if (scope.writes !== null) keys.addOutcome(scope.writes);
     for (const [id, chain] of scope.changedTimers) timerIndex.update(this.#root, id, chain);
     return encodeOutcome(reply, effects, scope.writes?.encode());
   }

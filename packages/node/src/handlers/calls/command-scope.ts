@@ -10,9 +10,17 @@ import type { CallTransaction } from "../object-state/call-transaction.ts";
 import type { LeanRoot } from "../object-state/effects.ts";
 import type { CommandTerms, NextTimer } from "../messages/call-batch.ts";
 import type { KeyReader, ReadingBatch } from "./key-reader.ts";
-import { AFTER_UPGRADE, type KeyView } from "./key-view.ts";
 import { bytesOf, byteStringOf } from "../../kv/machine/byte-strings.ts";
-import { checkTtl, KeyWrites } from "../../kv/machine/key-writes.ts";
+import { heldLifetime } from "./held-ttls.ts";
+import type { KeyView } from "./key-view.ts";
+import {
+  checkTtl,
+  KeyWrites,
+  type Lifetime,
+  lifetimeFrom,
+  nothingToKeepError,
+  type TtlOption,
+} from "../../kv/machine/key-writes.ts";
 import {
   moveTimer,
   readTimer,
@@ -66,22 +74,21 @@ export class CommandScope {
    * @param running The timer whose command this is.
    */
   createContext(
-    { get, range }: KeyReader,
+    { get, range, expiresInMs }: KeyReader,
     user: string | null,
     running: RunningTimer | null,
   ): Parameters<BoundHandler>[1] {
     const context = {
       get,
       range,
+      expiresInMs,
       user,
       index: this.#terms.index,
       timeMs: this.#terms.timeMs,
       put: (key: unknown, value: unknown, options?: unknown): void => {
-        const ttlMs = checkTtl(options);
-        if (ttlMs !== null && this.#terms.draft?.mayUseLeases === false) {
-          throw new RangeError(AFTER_UPGRADE);
-        }
-        this.#openWrites().put(key, this.#withStoredDigits(key, value), ttlMs);
+        const lifetime = this.#lifetimeFor(checkTtl(options));
+        if (lifetime === "keep" && expiresInMs(key) === null) throw nothingToKeepError(key);
+        this.#openWrites().put(key, this.#withStoredDigits(key, value), lifetime);
       },
       delete: (key: unknown, options?: unknown): void => {
         if (typeof options === "object") {
@@ -173,6 +180,14 @@ export class CommandScope {
   #withStoredDigits(key: unknown, value: unknown): unknown {
     if (!this.digits.isNeeded) return value;
     return bytesOf(this.digits.restore(byteStringOf(key), byteStringOf(value, "value")));
+  }
+
+  #lifetimeFor(option: TtlOption | null): Lifetime | null {
+    if (option === null) return null;
+    const { ttlStartMs, draft } = this.#terms;
+    return ttlStartMs === undefined
+      ? heldLifetime(option, draft)
+      : lifetimeFrom(ttlStartMs, option);
   }
 
   #openWrites(): KeyWrites {

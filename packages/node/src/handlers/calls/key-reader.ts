@@ -27,12 +27,14 @@ export interface ReadingBatch {
   /** Byte strings. */
   readonly prefixes: readonly string[];
   readonly code: StateMachineCode;
+  /** The time on the clock of the expiry times that commands write. */
+  readonly ttlStartMs: number;
 }
 
 /** Null for a query. */
 type Writer = { readonly writes: KeyWrites | null; readonly digits: StoredDigits } | null;
 
-/** One call's `get` and `range`. They need no `this`, so a handler may destructure them. */
+/** One call's `get`, `range` and `expiresInMs`. They need no `this`, so a handler may destructure them. */
 export class KeyReader {
   #keyCount = 0;
   #sizeBytes = 0;
@@ -54,6 +56,19 @@ export class KeyReader {
     if (value === null) return undefined;
     this.#count(0, value.length);
     return this.#decode(key, value, schema);
+  };
+
+  readonly expiresInMs = (given: unknown): number | null => {
+    const { view, prefixes, ttlStartMs } = this.#batch;
+    const key = checkKey(byteStringOf(given), prefixes);
+    this.#count(1, key.length);
+    const writes = this.#writer?.writes;
+    const ownValue = writes?.values.get(key);
+    if ((ownValue === undefined ? view.get(key) : ownValue) === null) return null;
+    const own = writes?.lifetimeOf(key);
+    const lifetime = own === undefined || own === "keep" ? view.lifetimeOf(key) : own;
+    if (lifetime === null) return Infinity;
+    return "ttlMs" in lifetime ? lifetime.ttlMs : Math.max(0, lifetime.expiresAtMs - ttlStartMs);
   };
 
   readonly range = (keys: unknown, schema?: unknown): IteratorObject<[unknown, unknown]> => {

@@ -1,6 +1,7 @@
 import { latin1, quoteKey } from "../../kv/machine/byte-strings.ts";
 import type { DraftTerms, ReadKeys } from "../messages/call-batch.ts";
 import type { KeyRead } from "../../kv/machine/handler-reads.ts";
+import type { KeyWrites, Lifetime } from "../../kv/machine/key-writes.ts";
 
 const PAGE_MIN_KEYS = 32;
 const PAGE_MAX_KEYS = 4096;
@@ -33,6 +34,13 @@ interface BatchWrites {
   endBase: number;
 }
 
+interface WriteInFlight {
+  readonly value: string | null;
+  /** `keep` only if the key has kept what it has in the store. */
+  readonly lifetime: Lifetime | null;
+  readonly by: BatchWrites;
+}
+
 /**
  * The keys as a batch sees them: those of the store, under the draft's writes that the store may not
  * have applied yet. A key that is in neither place costs a trip to Raft's thread.
@@ -46,10 +54,7 @@ export class KeyView {
   #readKeys: ReadKeys = () => null;
   #draft: DraftTerms | undefined;
   /** The draft's newest write of each key, until the store has applied it. */
-  readonly #inFlight = new Map<
-    string,
-    { readonly value: string | null; readonly by: BatchWrites }
-  >();
+  readonly #inFlight = new Map<string, WriteInFlight>();
   /** The keys of `#inFlight`, once a range of this batch has needed them. */
   #sortedInFlight: string[] | null = null;
   /** Oldest first. */
@@ -57,6 +62,8 @@ export class KeyView {
   /** What this batch has fetched from the store: single keys, and pages by {@link idOf}. */
   readonly #values = new Map<string, string | null>();
   readonly #pages = new Map<string, Page>();
+  /** The time left to those of `#values` that will end. */
+  readonly #remainingMs = new Map<string, number>();
   readonly #leasedKeys = new Set<string>();
   #fetchedBytes = 0;
 
@@ -79,14 +86,20 @@ export class KeyView {
   }
 
   /** Lets the later commands of the draft read what one has written. */
-  addOutcome(writes: Writes): void {
+  addOutcome(writes: KeyWrites): void {
     const by = this.#batches.at(-1) as BatchWrites;
-    writes.forEach((value, key) => {
+    writes.values.forEach((value, key) => {
       const sorted = this.#sortedInFlight;
       if (sorted !== null && !this.#inFlight.has(key)) {
         sorted.splice(countBelow(sorted, key), 0, key);
       }
-      this.#inFlight.set(key, { value, by });
+      const own = writes.lifetimeOf(key) ?? null;
+      const earlier = own === "keep" ? this.#inFlight.get(key) : undefined;
+      this.#inFlight.set(key, {
+        value,
+        lifetime: earlier === undefined ? own : earlier.lifetime,
+        by,
+      });
       by.keys.push(key);
     });
   }
@@ -119,6 +132,8 @@ export class KeyView {
       this.#fetchedBytes += STRING_OVERHEAD_BYTES + id.length;
       if (typeof read === "string") {
         this.#values.set(id, count === 0 ? null : next());
+        const remainingMs = answer.remainingMs[position] ?? null;
+        if (remainingMs !== null) this.#remainingMs.set(id, remainingMs);
       } else {
         const pairs = Array.from({ length: count }, next);
         this.#pages.set(id, { pairs, rest: answer.rests[position] ?? null });
@@ -132,6 +147,15 @@ export class KeyView {
     const value = this.peek(key);
     if (this.#leasedKeys.size > 0 && !this.#inFlight.has(key)) this.#checkLease(key);
     return value;
+  }
+
+  /** When a key that exists will end. Null if it is permanent. */
+  lifetimeOf(key: string): Exclude<Lifetime, "keep"> | null {
+    const written = this.#inFlight.get(key);
+    if (written !== undefined && written.lifetime !== "keep") return written.lifetime;
+    if (!this.#values.has(key)) this.#miss(key);
+    const ttlMs = this.#remainingMs.get(key);
+    return ttlMs === undefined ? null : { ttlMs };
   }
 
   /** Saves the trips that {@link peek} would make for each of these. */
@@ -222,6 +246,7 @@ export class KeyView {
 
   #forgetFetched(): void {
     this.#values.clear();
+    this.#remainingMs.clear();
     this.#pages.clear();
     this.#fetchedBytes = 0;
   }

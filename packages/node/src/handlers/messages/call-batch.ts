@@ -93,6 +93,8 @@ export interface CommandTerms {
   /** The `index` that the first command gets. */
   readonly index: number;
   readonly timeMs: number;
+  /** The majority's wall clock, from which a TTL counts. Absent below data format 16. */
+  readonly ttlStartMs?: number | undefined;
   readonly draft?: DraftTerms;
   readonly outcomeMaxBytes: number;
   readonly room: Room;

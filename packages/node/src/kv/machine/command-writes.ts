@@ -1,10 +1,11 @@
-import { asTtlLeaseId, type LeaseId, LIMITS } from "@quorate/wire";
-import type { KeyWrite } from "./key-writes.ts";
+import { asTtlLeaseId, expiryId, type LeaseId, LIMITS } from "@quorate/wire";
+import type { KeyWrite, Lifetime } from "./key-writes.ts";
 import { NO_OWNER } from "../access/rights.ts";
 import { NO_SLOT } from "../mvcc/version-table.ts";
+import { leaseIdOf } from "../primitives/lease-id.ts";
 import type { KvState } from "../state/kv-state.ts";
 
-/** These follow the client's windows, but every member must get the same lease, so they never change. */
+/** Logs of data format 15 have TTLs, which share leases. A replay must get the same, so these never change. */
 const WINDOW_MIN_MS = 100;
 const WINDOWS_PER_TTL_MIN = 50;
 /** The ids of commands' leases begin with this. A client's random id seldom does, and may. */
@@ -21,23 +22,28 @@ export function mayBeLeaseOfCommands(id: LeaseId): boolean {
  * Writes the keys of a state machine's command, in one revision. This must not fail, because the
  * leader's draft has already moved on.
  */
-export function applyCommandWrites(
-  state: KvState,
-  writes: readonly KeyWrite[],
-  endOf: (nowMs: number, ttlMs: number) => number = endOfWindow,
-): void {
+export function applyCommandWrites(state: KvState, writes: readonly KeyWrite[]): void {
   const revision = state.revision + 1;
   let sub = 0;
-  for (const [key, value, ttlMs] of writes) {
+  for (const [key, value, lifetime] of writes) {
     if (value === null) {
       const slot = state.versions.find(key);
       if (slot !== NO_SLOT) state.delete(slot, { revision, sub: sub++ });
     } else {
-      const lease = ttlMs === null ? null : leaseEndingAt(state, endOf(state.clusterTimeMs, ttlMs));
+      const lease = lifetime === null ? null : leaseFor(state, key, lifetime);
       state.put(key, value, { revision, sub: sub++, lease });
     }
   }
   if (sub > 0) state.revision = revision;
+}
+
+function leaseFor(state: KvState, key: Uint8Array, lifetime: Lifetime): LeaseId | null {
+  if (lifetime === "keep") {
+    const version = state.versions.find(key);
+    return version === NO_SLOT ? null : leaseIdOf(state.versions.fieldsOf(version));
+  }
+  if ("expiresAtMs" in lifetime) return expiryId(lifetime.expiresAtMs);
+  return leaseEndingAt(state, endOfWindow(state.clusterTimeMs, lifetime.ttlMs));
 }
 
 /** Rounds up by at most 2 %, to a multiple of a power of two, so that different TTLs share ends. */

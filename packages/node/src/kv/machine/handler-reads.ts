@@ -3,6 +3,8 @@ import { WORK_BUDGET_PER_TURN } from "../../ports/work.ts";
 import { rangeBeyond, visitRangeUntilWorkLimit } from "../mvcc/key-range.ts";
 import type { VersionStore } from "../mvcc/version-store.ts";
 import { NO_SLOT } from "../mvcc/version-table.ts";
+import { leaseIdOf } from "../primitives/lease-id.ts";
+import type { StoreParts } from "./module-keys.ts";
 
 /** One trip of a handler costs Raft's thread about a millisecond at most. */
 const TRIP_MAX_WORK = WORK_BUDGET_PER_TURN / 10;
@@ -17,6 +19,8 @@ export interface KeyAnswer {
   readonly counts: number[];
   /** By read: the bound at which its range goes on. */
   readonly rests: (string | null)[];
+  /** By read of one key: the time until it ends, if it has an expiry time or a lease. */
+  readonly remainingMs: (number | null)[];
   /** The keys that have a lease, if the draft may not use leases. */
   readonly leasedKeys: string[];
   /** A key's value, or a range's keys and values in turn. */
@@ -27,15 +31,35 @@ interface ReadPoint {
   /** It must still be readable. */
   readonly revision: number;
   readonly listsLeasedKeys: boolean;
+  /** Called only for a version with an expiry time or a lease. */
+  readonly remainingMsOf: (version: number) => number;
+}
+
+/** The two clocks by which keys end. */
+export interface KeyClocks {
+  readonly wallMs: number;
+  readonly clusterTimeMs: number;
+}
+
+/** The time until the version's expiry time or the end of its lease. 0 if that lease is gone. */
+export function timeToLiveOf(
+  { versions, leases }: StoreParts,
+  version: number,
+  now: KeyClocks,
+): number {
+  const expiresAtMs = versions.expiryOf(version);
+  if (expiresAtMs < Infinity) return Math.max(0, expiresAtMs - now.wallMs);
+  const lease = leases.find(leaseIdOf(versions.fieldsOf(version)) ?? "");
+  return Math.max(0, (lease?.endsAtMs ?? 0) - now.clusterTimeMs);
 }
 
 /** Answers as many reads as one trip may. The records are valid only until the next entry is applied. */
 export function answerReads(
   versions: VersionStore,
   reads: readonly KeyRead[],
-  { revision, listsLeasedKeys }: ReadPoint,
+  { revision, listsLeasedKeys, remainingMsOf }: ReadPoint,
 ): KeyAnswer {
-  const answer: KeyAnswer = { counts: [], rests: [], leasedKeys: [], records: [] };
+  const answer: KeyAnswer = { counts: [], rests: [], remainingMs: [], leasedKeys: [], records: [] };
   const { records } = answer;
   const moment = { revision, sub: Infinity };
   const workLimit = versions.work + TRIP_MAX_WORK;
@@ -73,8 +97,13 @@ export function answerReads(
   };
   for (const read of reads) {
     const lengthBefore = records.length;
-    if (typeof read === "string") add(versions.findAt(bytesOf(read), moment), false);
-    else {
+    if (typeof read === "string") {
+      const version = versions.findAt(bytesOf(read), moment);
+      add(version, false);
+      if (version !== NO_SLOT && versions.hasLease(version)) {
+        answer.remainingMs[answer.counts.length] = remainingMsOf(version);
+      }
+    } else {
       const rest = scan(read);
       if (rest !== undefined) answer.rests[answer.counts.length] = latin1(rest);
     }

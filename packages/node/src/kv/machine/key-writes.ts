@@ -1,15 +1,26 @@
-import { LIMITS, TTL_MAX_MS } from "@quorate/wire";
-import { byteStringOf, checkKey } from "./byte-strings.ts";
+import { EXPIRY_MAX_MS, LIMITS, TTL_MAX_MS } from "@quorate/wire";
+import { byteStringOf, checkKey, quoteKey } from "./byte-strings.ts";
 import { endOfRecord, RECORD_HEADER_BYTES } from "../encoding/records.ts";
 
+/**
+ * When a key that a command puts will end. `keep` leaves it its expiry time or lease. Only data
+ * format 15 has a TTL here.
+ */
+export type Lifetime = { readonly expiresAtMs: number } | "keep" | { readonly ttlMs: number };
+
+/** What a handler has asked for: a TTL in ms, or to keep the key's. */
+export type TtlOption = number | "keep";
+
 /** A null value deletes the key. */
-export type KeyWrite = readonly [key: Uint8Array, value: Uint8Array | null, ttlMs: number | null];
+export type KeyWrite = readonly [key: Uint8Array, value: Uint8Array | null, Lifetime | null];
 
 /** The kinds of an encoded write. */
 const DELETE = 0;
 const PUT = 1;
 const PUT_WITH_TTL = 2;
-const TTL_BYTES = 6;
+const PUT_WITH_EXPIRY = 3;
+const PUT_KEEPING_TTL = 4;
+const TIME_BYTES = 6;
 
 /**
  * The keys that one command writes. Every limit is checked here, because applying them must not
@@ -19,18 +30,25 @@ export class KeyWrites {
   /** Byte strings. Null deletes the key. */
   readonly values: Map<string, string | null> = new Map();
   readonly #prefixes: readonly string[];
-  #ttls: Map<string, number> | undefined;
+  #lifetimes: Map<string, Lifetime> | undefined;
   #sizeBytes = 0;
 
   constructor(prefixes: readonly string[]) {
     this.#prefixes = prefixes;
   }
 
-  put(key: unknown, value: unknown, ttlMs: number | null): void {
+  put(key: unknown, value: unknown, lifetime: Lifetime | null): void {
+    const own = lifetime === "keep" ? this.lifetimeOf(byteStringOf(key)) : undefined;
     const added = this.#add(key, byteStringOf(value, "value"));
-    if (ttlMs === null) return;
-    this.#ttls ??= new Map();
-    this.#ttls.set(added, ttlMs);
+    const kept = own === undefined ? lifetime : own;
+    if (kept === null) return;
+    this.#lifetimes ??= new Map();
+    this.#lifetimes.set(added, kept);
+  }
+
+  /** Null for a permanent or deleted key, and undefined for one that the command has not written. */
+  lifetimeOf(key: string): Lifetime | null | undefined {
+    return this.values.has(key) ? (this.#lifetimes?.get(key) ?? null) : undefined;
   }
 
   delete(key: unknown): void {
@@ -48,28 +66,32 @@ export class KeyWrites {
     return sizeBytes;
   }
 
-  /** Two records for each write: `u8 kind | u48 TTL, if the kind has one | key`, and the value. Logs contain them. */
+  /** Two records for each write: `u8 kind | u48 time, if the kind has one | key`, and the value. Logs contain them. */
   encode(): Uint8Array | null {
     const { size } = this.values;
     if (size === 0) return null;
     const overheadBytes =
-      size * (2 * RECORD_HEADER_BYTES + 1) + TTL_BYTES * (this.#ttls?.size ?? 0);
+      size * (2 * RECORD_HEADER_BYTES + 1) + TIME_BYTES * (this.#lifetimes?.size ?? 0);
     const bytes = Buffer.allocUnsafe(overheadBytes + this.#sizeBytes);
     let at = 0;
     this.values.forEach((value, key) => {
-      const ttlMs = this.#ttls?.get(key);
-      at = bytes.writeUInt32BE(1 + (ttlMs === undefined ? 0 : TTL_BYTES) + key.length, at);
-      if (ttlMs === undefined) {
-        at = bytes.writeUInt8(value === null ? DELETE : PUT, at);
+      const lifetime = this.#lifetimes?.get(key);
+      if (typeof lifetime === "object") {
+        const isTtl = "ttlMs" in lifetime;
+        at = bytes.writeUInt32BE(1 + TIME_BYTES + key.length, at);
+        at = bytes.writeUInt8(isTtl ? PUT_WITH_TTL : PUT_WITH_EXPIRY, at);
+        at = bytes.writeUIntBE(isTtl ? lifetime.ttlMs : lifetime.expiresAtMs, at, TIME_BYTES);
       } else {
-        at = bytes.writeUInt8(PUT_WITH_TTL, at);
-        at = bytes.writeUIntBE(ttlMs, at, TTL_BYTES);
+        const putKind = lifetime === "keep" ? PUT_KEEPING_TTL : PUT;
+        at = bytes.writeUInt32BE(1 + key.length, at);
+        at = bytes.writeUInt8(value === null ? DELETE : putKind, at);
       }
       at += bytes.write(key, at, "latin1");
       at = bytes.writeUInt32BE(value?.length ?? 0, at);
       at += bytes.write(value ?? "", at, "latin1");
     });
-    return bytes;
+    // A kept TTL has no time.
+    return at < bytes.length ? bytes.subarray(0, at) : bytes;
   }
 
   #add(given: unknown, value: string | null): string {
@@ -85,25 +107,37 @@ export class KeyWrites {
       );
     }
     this.values.set(key, value);
-    this.#ttls?.delete(key);
+    this.#lifetimes?.delete(key);
     this.#sizeBytes = sizeBytes;
     return key;
   }
 }
 
-/** The TTL in the options of a put, or null. */
-export function checkTtl(options: unknown): number | null {
+/** What the options of a put ask for, or null. */
+export function checkTtl(options: unknown): TtlOption | null {
   if (options === undefined) return null;
-  const { ttlMs = null, ...others } = Object(options) as { ttlMs?: unknown };
+  const { ttlMs = null, keepTtl = false, ...others } = Object(options) as Record<string, unknown>;
   if (typeof options !== "object" || Object.keys(others).length > 0) {
-    throw new TypeError("the only option of put is { ttlMs }");
+    throw new TypeError("the only options of put are { ttlMs } and { keepTtl }");
   }
-  if (ttlMs === null) return null;
+  if (typeof keepTtl !== "boolean") throw new TypeError("keepTtl must be true or false");
+  if (keepTtl && ttlMs !== null) throw new TypeError("pass either ttlMs or keepTtl");
+  if (ttlMs === null) return keepTtl ? "keep" : null;
   const minMs = LIMITS.leaseTtlMinMs.value;
   if (typeof ttlMs === "number" && ttlMs >= minMs && ttlMs <= TTL_MAX_MS) return Math.ceil(ttlMs);
-  throw new RangeError(
-    `ttlMs must be a number of milliseconds from ${minMs}, the shortest lease, to 8e12`,
-  );
+  throw new RangeError(`ttlMs must be a number of milliseconds from ${minMs} to 8e12`);
+}
+
+/** @param startMs The time from which a TTL counts. */
+export function lifetimeFrom(startMs: number, option: TtlOption): Lifetime {
+  if (option === "keep") return option;
+  return { expiresAtMs: Math.min(Math.ceil(startMs) + option, EXPIRY_MAX_MS) };
+}
+
+/** Keeping the TTL of a key that has just expired would make it permanent. */
+export function nothingToKeepError(key: unknown): RangeError {
+  const shownKey = quoteKey(byteStringOf(key));
+  return new RangeError(`keepTtl needs a key that exists, and ${shownKey} does not: pass ttlMs`);
 }
 
 function sizeOf(key: string, value: string | null): number {
@@ -116,15 +150,23 @@ export function decodeKeyWrites(encoded: Uint8Array): KeyWrite[] {
     const kindAt = at + RECORD_HEADER_BYTES;
     const keyEnd = endOfRecord(encoded, at);
     const kind = encoded[kindAt];
-    const keyAt = kindAt + 1 + (kind === PUT_WITH_TTL ? TTL_BYTES : 0);
+    const hasTime = kind === PUT_WITH_TTL || kind === PUT_WITH_EXPIRY;
+    const keyAt = kindAt + 1 + (hasTime ? TIME_BYTES : 0);
     at = endOfRecord(encoded, keyEnd);
     writes.push([
       encoded.subarray(keyAt, keyEnd),
       kind === DELETE ? null : encoded.subarray(keyEnd + RECORD_HEADER_BYTES, at),
-      kind === PUT_WITH_TTL
-        ? Buffer.from(encoded.subarray(kindAt + 1, keyAt)).readUIntBE(0, TTL_BYTES)
-        : null,
+      decodeLifetime(encoded, kindAt),
     ]);
   }
   return writes;
+}
+
+function decodeLifetime(encoded: Uint8Array, kindAt: number): Lifetime | null {
+  const kind = encoded[kindAt];
+  if (kind === PUT_KEEPING_TTL) return "keep";
+  if (kind !== PUT_WITH_TTL && kind !== PUT_WITH_EXPIRY) return null;
+  const timeBytes = encoded.subarray(kindAt + 1, kindAt + 1 + TIME_BYTES);
+  const timeMs = timeBytes.reduce((sum, byte) => sum * 256 + byte, 0);
+  return kind === PUT_WITH_TTL ? { ttlMs: timeMs } : { expiresAtMs: timeMs };
 }

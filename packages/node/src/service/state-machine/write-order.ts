@@ -21,6 +21,8 @@ export class WriteOrder {
   isAwaited = false;
   /** Whether the open draft may use leases. Their ends can wait for it only from data format 15 on. */
   ordersLeases = false;
+  /** Whether the open draft gives keys expiry times, as it does from data format 16 on. */
+  hasExpiryTimes = false;
   readonly #node: ServiceDependencies;
   readonly #path: WritePath;
   readonly #onAwaited: () => void;
@@ -42,7 +44,7 @@ export class WriteOrder {
     return !this.#path.window.hasReleasedWrites;
   }
 
-  /** Maintenance must leave the leases with a key under one of these, and call {@link expireBetweenDrafts}. */
+  /** Maintenance must leave the keys under these, and their leases, and call {@link expireBetweenDrafts}. */
   get sparedPrefixes(): readonly Uint8Array[] {
     return this.#draft !== "none" && this.ordersLeases ? this.#prefixes : [];
   }
@@ -55,6 +57,7 @@ export class WriteOrder {
     this.#keys = new ModuleKeys(this.#prefixes);
     this.#draft = "beforeBarrier";
     this.ordersLeases = hasFeature(this.#node.store, "sparedLeases");
+    this.hasExpiryTimes = hasFeature(this.#node.store, "expiryTimes");
   }
 
   /** Call whenever the draft could go on. Its barrier must have been applied. */
@@ -66,7 +69,11 @@ export class WriteOrder {
 
   /** Whether the store has been upgraded since the draft began. */
   get isOutdated(): boolean {
-    return this.ordersLeases !== hasFeature(this.#node.store, "sparedLeases");
+    const { store } = this.#node;
+    return (
+      this.ordersLeases !== hasFeature(store, "sparedLeases") ||
+      this.hasExpiryTimes !== hasFeature(store, "expiryTimes")
+    );
   }
 
   endDraft(): void {

@@ -25,7 +25,8 @@ export function dueKeys(
 ): ByteText[] {
   const inOrder = expiring
     .filter(({ lease }) => timeInId(lease) <= throughMs)
-    .toSorted((a, b) => timeInId(a.lease) - timeInId(b.lease) || a.modRevision - b.modRevision);
+    .toSorted((a, b) => a.modRevision - b.modRevision)
+    .toSorted((a, b) => timeInId(a.lease) - timeInId(b.lease));
   const groups = Map.groupBy(inOrder, ({ lease, modRevision }) => `${lease} ${modRevision}`);
   const due: ByteText[] = [];
   let seenCount = 0;
