@@ -53,6 +53,7 @@ export {
   type GetOptions,
   type GetResult,
   type GrantLeaseOptions,
+  type HandlerCaller,
   type HandlerContext,
   type HandlerPutOptions,
   type HandlerRange,
@@ -475,7 +476,8 @@ interface Codec<M> {
   toFields(message: M, code: number): unknown[];
   fromFields(fields: Fields): M;
 }
-interface CommandHandlerContext<Commands = CallSignature> extends HandlerContext, KeyReader {
+interface CommandHandlerContext<Commands = CallSignature>
+  extends HandlerContext, KeyReader, HandlerCaller {
   readonly put: (
     key: string | Uint8Array,
     value: string | Uint8Array,
@@ -902,12 +904,16 @@ interface GrantLeaseOptions extends RequestOptions {
   readonly keepAlive?: boolean;
   readonly leaseId?: LeaseId;
 }
+interface HandlerCaller {
+  readonly user: string | null;
+}
 interface HandlerContext {
   readonly index: number;
   readonly timeMs: number;
 }
 interface HandlerPutOptions {
   readonly ttlMs?: number | undefined;
+  readonly keepTtl?: boolean | undefined;
 }
 interface HandlerRange<Prefix extends string | Uint8Array = string> {
   readonly prefix: Prefix;
@@ -1097,6 +1103,7 @@ interface KeyReader {
       schema: Validator<Value, unknown>,
     ): IteratorObject<[Buffer, Readonly<Value>], undefined>;
   };
+  readonly expiresInMs: (key: string | Uint8Array) => number | null;
 }
 interface KeyRecord extends KeyValue {
   readonly key: Uint8Array;
@@ -1542,7 +1549,7 @@ interface PutResult extends WritePosition {
   readonly prevKv?: StoredRecord | null;
 }
 type QueryAnswer<Result> = Result extends undefined ? null : Result;
-interface QueryHandlerContext extends KeyReader {
+interface QueryHandlerContext extends KeyReader, HandlerCaller {
   readonly timeMs: number;
 }
 interface QueryOptions extends GetOptions {
@@ -1955,6 +1962,7 @@ declare const STATUS: Structure<{
   historyBytes: Optional<number | null>;
   historyShortenedBy: Optional<string | null>;
   leases: Optional<number>;
+  expiringKeys: Optional<number>;
   watches: Optional<number>;
   lastBackupAtMs: Optional<number | null>;
   faultsAllowed: Field<boolean>;

@@ -125,12 +125,13 @@ interface TestCluster extends AsyncDisposable {
 }
 export declare function testStateMachine<Definition extends ApplicationTypes>(
   definition: Definition,
-  options?: { readonly timeMs?: number | undefined },
+  options?: { readonly timeMs?: number | undefined; readonly user?: string | null | undefined },
 ): TestStateMachine<Definition>;
 interface TestStateMachine<
   Definition extends ApplicationTypes,
 > extends ApplicationClient<Definition> {
   readonly timeMs: number;
+  user: string | null;
   readonly keys: ReadonlyMap<string, string>;
   put(key: string | Uint8Array, value: string | Uint8Array, options?: HandlerPutOptions): void;
   delete(key: string | Uint8Array): void;

@@ -157,8 +157,9 @@ test("expiry times: an entry applied in parts hides them, and ends like one appl
   machine.apply(entry);
   assert.equal(machine.stateHash(), whole.machine.stateHash());
   const expected = ["3 delete x expired", "3 delete y expired", "4 delete leased expired"];
-  for (const one of [whole, parted, copyOf(parted)])
+  for (const one of [whole, parted, copyOf(parted)]) {
     assert.deepEqual(changesFrom(one, 3), expected);
+  }
   assert.equal(machine.eventAt(machine.changes.end - 1, false).kv.lease, null);
 });
 

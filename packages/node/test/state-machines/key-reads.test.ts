@@ -141,9 +141,9 @@ test("command TTLs: a key ends on time, outlives its leader, and loses its TTL b
       ]),
     );
   }
-  assert.ok(leader().store.leaseCount < 25);
+  assert.equal(leader().store.leaseCount, 0);
   const leftMs = (await scene.until(client.expiresInMs("k/0"))) ?? 0;
-  assert.ok(leftMs > 3_599_000 && leftMs < 3_672_000, String(leftMs));
+  assert.ok(leftMs > 3_599_000 && leftMs <= 3_600_000, String(leftMs));
   await scene.runFor(4000);
   assert.equal(await read("k/short"), "x");
   cluster.leader?.crash();
