@@ -18,7 +18,8 @@ export function refuseSingleExecutable(): void {
  * can still start that, unless its shared libraries are gone too.
  */
 export function nodeExecutables(): string[] {
-  const successor = process.env["QUORATE_NODEJS"] || "node";
+  const named = process.env["QUORATE_NODEJS"] ?? "";
+  const successor = named === "" ? "node" : named;
   const installed = existsSync(process.execPath) ? process.execPath : successor;
   return process.platform === "linux" ? ["/proc/self/exe", installed] : [installed];
 }
@@ -43,7 +44,8 @@ export function spawnHandlers(
     stdio: ["pipe", "pipe", "pipe", "pipe", "pipe", "pipe"],
   });
   // A write fails only if the process has ended, which says more.
-  if (child.pid !== undefined)
+  if (child.pid !== undefined) {
     child.stdin.on("error", () => undefined).end(processLauncher(program));
+  }
   return child;
 }
