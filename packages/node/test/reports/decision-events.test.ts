@@ -127,6 +127,17 @@ test("events: in basic Raft election mode, each campaign reports why it started,
   ]);
 });
 
+test("events: outside basic election mode, a candidate that cannot win reports that it gives up", () => {
+  const scene = follower();
+  scene.timeOut();
+  scene.receive("n3", { type: "PreVoteReply", term: 7, preVoteTerm: 8, voteGranted: true });
+  for (const from of ["n2", "n3"]) scene.receive(from, vote(8, false));
+  assert.equal(
+    scene.texts().at(-1),
+    "roleChanged: ended its campaign and became a follower: too many refused their votes",
+  );
+});
+
 test("events: a leader that ignores its successor's RequestVote does not report a refused vote", () => {
   const scene = leader();
   scene.receive("n2", preVote("n2", 2, [1, 1]));
