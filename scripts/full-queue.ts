@@ -1,4 +1,4 @@
-/** Proves that the example job queue, and states of the costliest shapes, stay available when they are full, under a real memory limit. */
+/** Proves that a job queue in the state, and states of the costliest shapes, stay available when they are full, under a real memory limit. */
 import "@quorate/testkit/private-environment";
 import "./terminal/closed-output.ts";
 import assert from "node:assert/strict";
@@ -21,12 +21,15 @@ const HELP = `Usage: node --conditions=@quorate/source scripts/full-queue.ts [op
   --base-port <n>  first of 23 ports; default: 7830
   --help           show this help
 
-Three secure nodes run docs/examples/jobs.ts under a limit of 512 MiB each, with default timeouts. Three times,
+Three secure nodes run a queue in the state under a limit of 512 MiB each, with default timeouts. Three times,
 the queue fills up, loses its leader and is emptied. Then so does a state of each of the three generated shapes
 that take the most memory. It is skipped unless it may create cgroups.
 `;
 
-const MODULE = resolve(import.meta.dirname, "../docs/examples/jobs.ts");
+const MODULE = resolve(
+  import.meta.dirname,
+  "../packages/node/test/embedding/earlier-examples/jobs.ts",
+);
 const ROUNDS = 3;
 const WORKERS = Array.from({ length: 64 }, (_, at) => `worker ${at}`);
 

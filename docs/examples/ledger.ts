@@ -1,12 +1,11 @@
 /**
  * A bank ledger: `quorate up --app docs/examples/ledger.ts`. See docs/guides/state-machine.md.
  *
- *   accounts/NAME      the balance
- *   largest/RANK/NAME  an index of the accounts, by falling balance
- *   requests/ID        the result of a transfer that had an id, for a day
+ *   accounts/NAME            the balance
+ *   by-balance/BALANCE/NAME  an index of the accounts
+ *   requests/ID              the result of a transfer that had an id, for a day
  */
-import { defineStateMachine, json, RefusalError } from "quorate/client";
-import type { CommandHandlerContext, KeyReader } from "quorate/client";
+import { type CommandHandlerContext, defineStateMachine, json, RefusalError } from "quorate/client";
 import { z } from "zod";
 
 const DAY_MS = 86_400_000;
@@ -23,81 +22,58 @@ const Transfer = z.object({
   id: z.string().max(200).optional(),
 });
 
-// An earlier version kept its accounts in this Map, and they stay there until `migrate` moves them.
-// A new ledger never uses it, and could begin with {}.
-const initial = { accounts: new Map<string, { balance: number }>() };
-type State = typeof initial;
 type Keys = Pick<CommandHandlerContext, "get" | "put" | "delete">;
 
-/** Keys sort as text, so the number has a fixed width. It is inverted, because ascending scans are faster. */
-const rankKey = (name: string, balance: number): string =>
-  `largest/${String(Number.MAX_SAFE_INTEGER - balance).padStart(16, "0")}/${name}`;
-
-const balanceOf = (state: State, { get }: Pick<KeyReader, "get">, name: string) =>
-  (get(`accounts/${name}`, Account) ?? state.accounts.get(name))?.balance;
+/** Keys sort as text, so the number has a fixed width. */
+const indexKey = (name: string, balance: number): string =>
+  `by-balance/${String(balance).padStart(16, "0")}/${name}`;
 
 function putAccount({ put }: Keys, name: string, account: { balance: number }): void {
   const { balance } = account;
   put(`accounts/${name}`, json(account));
-  put(rankKey(name, balance), json({ name, balance }));
+  put(indexKey(name, balance), json({ name, balance }));
+}
+
+function accountOf({ get }: Keys, name: string): z.infer<typeof Account> {
+  const account = get(`accounts/${name}`, Account);
+  if (account === undefined) throw new RefusalError("noAccount");
+  return account;
 }
 
 /** Reads the balance just before it writes it, so that a transfer to oneself creates no money. */
-function add(state: State, keys: Keys, name: string, amount: number): void {
-  const account = keys.get(`accounts/${name}`, Account);
-  if (account !== undefined) {
-    keys.delete(rankKey(name, account.balance));
-    putAccount(keys, name, { ...account, balance: account.balance + amount });
-  } else if (state.accounts.size === 0) putAccount(keys, name, { balance: amount });
-  // Until `migrate`, a member with the earlier version may lead, and it knows only the Map.
-  else state.accounts.set(name, { balance: (state.accounts.get(name)?.balance ?? 0) + amount });
+function add(keys: Keys, name: string, amount: number): void {
+  const account = accountOf(keys, name);
+  keys.delete(indexKey(name, account.balance));
+  putAccount(keys, name, { ...account, balance: account.balance + amount });
 }
 
 // oxlint-disable-next-line import/no-default-export -- The daemon runs the default export.
-export default defineStateMachine(initial, { keyPrefixes: ["accounts/", "largest/", "requests/"] })
-  .command("open", Open, (state, { name, amount }, keys) => {
-    if (balanceOf(state, keys, name) !== undefined) {
+export default defineStateMachine({}, { keyPrefixes: ["accounts/", "by-balance/", "requests/"] })
+  .command("open", Open, (_, { name, amount }, keys) => {
+    if (keys.get(`accounts/${name}`) !== undefined) {
       throw new RefusalError("exists", `${name} already has an account`);
     }
-    add(state, keys, name, amount);
+    putAccount(keys, name, { balance: amount });
   })
-  .command("transfer", Transfer, (state, { from, to, amount, id }, keys) => {
+  .command("transfer", Transfer, (_, { from, to, amount, id }, keys) => {
     const earlier = id === undefined ? undefined : keys.get(`requests/${id}`, Balance);
     if (earlier !== undefined) return earlier;
-    const funds = balanceOf(state, keys, from);
-    if (funds === undefined || balanceOf(state, keys, to) === undefined) {
-      throw new RefusalError("noAccount");
-    }
+    const funds = accountOf(keys, from).balance;
+    add(keys, to, amount);
+    // A refusal also undoes the line above.
     if (funds < amount) throw new RefusalError("noFunds", `${from} has ${funds}`);
-    add(state, keys, from, -amount);
-    add(state, keys, to, amount);
-    const left = from === to ? funds : funds - amount;
+    add(keys, from, -amount);
+    const left = accountOf(keys, from).balance;
     if (id !== undefined) keys.put(`requests/${id}`, json(left), { ttlMs: DAY_MS });
     return left;
   })
-  // Send this once, when every member has this version. A command writes at most 128 keys, so it repeats itself.
-  .command(
-    "migrate",
-    ({ accounts }, _, context) => {
-      for (const [name, account] of accounts.entries().take(50).toArray()) {
-        putAccount(context, name, account);
-        accounts.delete(name);
-      }
-      if (accounts.size > 0) context.schedule("migrate", 0, "migrate");
-      return accounts.size;
-    },
-    { allowWhenFull: true },
-  )
-  .query("balance", z.string(), (state, name, keys) => balanceOf(state, keys, name))
-  .query("largest", ({ accounts }, _, { range }) => {
-    if (accounts.size > 0) throw new RefusalError("notMigrated", "the command migrate must finish");
-    return Array.from(range({ prefix: "largest/" }, Ranked).take(10), ([, account]) => account);
+  .query("balance", z.string(), (_, name, { get }) => get(`accounts/${name}`, Account)?.balance)
+  .query("largest", (_, __, { range }) => {
+    const largest = range({ prefix: "by-balance/", order: "descend" }, Ranked).take(10);
+    return Array.from(largest, ([, account]) => account);
   })
   // This fails beyond 100,000 accounts. `quorate export` lists any number.
-  .query("accounts", ({ accounts }, _, { range }) => {
-    const all = new Map(accounts);
-    for (const [key, account] of range({ prefix: "accounts/" }, Account)) {
-      all.set(key.slice("accounts/".length), account);
-    }
-    return all;
+  .query("accounts", (_, __, { range }) => {
+    const accounts = range({ prefix: "accounts/" }, Account);
+    return new Map(accounts.map(([key, account]) => [key.slice("accounts/".length), account]));
   });

@@ -64,9 +64,10 @@ function runTwiceOnOneCluster(context: TestContext, source: string): ReturnType<
   return runFile(join(folder, "two-runs.mjs"));
 }
 
-/** Four are state machines, which state-machine-examples.test.ts and job-queue.ts run. */
+/** Five are state machines, which state-machine-examples.test.ts and job-queue.ts run. */
 const isProgram = (name: string): boolean =>
-  name.endsWith(".ts") && !["ledger.ts", "seats.ts", "deadlines.ts", "jobs.ts"].includes(name);
+  name.endsWith(".ts") &&
+  !["ledger.ts", "ledger-migration.ts", "seats.ts", "deadlines.ts", "jobs.ts"].includes(name);
 
 // Rules: S30
 for (const file of readdirSync(EXAMPLES).filter(isProgram)) {

@@ -1,16 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import {
-  type ApplicationTypes,
-  defineStateMachine,
-  type HandlerContext,
-  RefusalError,
-} from "@quorate/client/lib";
+import { defineStateMachine, type HandlerContext, RefusalError } from "@quorate/client/lib";
 import { readReplyValue, stateMachineCodeOf } from "@quorate/wire";
 import { z } from "zod";
 import { testStateMachine } from "../../src/embedding/index.ts";
-
-const REPOSITORY_URL = new URL("../../../../", import.meta.url);
 
 const indexOf = (_state: object, _input: undefined, { index }: HandlerContext): number => index;
 
@@ -159,36 +152,4 @@ test("a module that reads its user fails on a member whose release names none, a
   };
   assert.match(String(readReplyValue(run("refund") as Uint8Array)), /upgrade every member/u);
   assert.equal(run("other"), 2);
-});
-
-test("docs/examples/jobs.ts: a claim times out, retries back off, and the fifth failure is a dead letter", async () => {
-  const url = new URL("docs/examples/jobs.ts", REPOSITORY_URL);
-  const outbox = testStateMachine(
-    ((await import(url.href)) as { default: ApplicationTypes }).default,
-  );
-  await outbox.apply("add", "mail");
-  const { id } = (await outbox.apply("take", "ann")) as { id: string };
-  outbox.advance(30_000);
-  assert.equal(await outbox.apply("finish", "ann"), false);
-  for (const [at, pauseMs] of [1000, 2000, 4000, 8000].entries()) {
-    outbox.advance(pauseMs - 1);
-    assert.equal(await outbox.apply("take", "bob"), undefined);
-    outbox.advance(1);
-    assert.deepEqual(await outbox.apply("take", "bob"), { id, body: "mail", failures: at + 1 });
-    await outbox.apply("fail", { worker: "bob", error: "503" });
-  }
-  assert.deepEqual([...outbox.keys], [[`dead/${id}`, '{"body":"mail","error":"503"}']]);
-  await outbox.apply("add", "call");
-  await outbox.apply("take", "ann");
-  await outbox.apply("finish", "ann");
-  assert.deepEqual([outbox.state, outbox.timers], [{ waiting: [], taken: new Map() }, []]);
-  // JSON takes six bytes for each of these characters.
-  await assert.rejects(outbox.apply("add", "\0".repeat(200_000)), { reason: "invalidCall" });
-  await outbox.apply("add", "\0".repeat(100_000));
-  for (let attempt = 0; attempt < 5; attempt++) {
-    await outbox.apply("take", "ann");
-    await outbox.apply("fail", { worker: "ann", error: "\0".repeat(200_000) });
-    outbox.advance(8000);
-  }
-  assert.deepEqual([outbox.keys.size, outbox.timers], [2, []]);
 });
