@@ -11,6 +11,7 @@ import {
 import { SeededRandom } from "@quorate/wire/random";
 import { z } from "zod";
 import { testStateMachine } from "../../src/embedding/test-state-machine.ts";
+import { splitRecords } from "../../src/kv/encoding/records.ts";
 import { NO_EFFECTS } from "../../src/kv/machine/encoded-state.ts";
 import { BatchRunner } from "../../src/handlers/calls/batch-runner.ts";
 import type { CallBatch } from "../../src/handlers/messages/call-batch.ts";
@@ -346,7 +347,7 @@ test("key reads: a range passes deleted keys with the same work in both directio
     for (let read: KeyRead | null = ["k/", "k0", limit]; read !== null;) {
       const [from, to]: readonly [string, string, number] = read;
       const { records, rests } = answerReads(state.versions, [read], point);
-      const keys = records.filter(({ length }) => length > 0);
+      const keys = [...splitRecords(records)].filter(({ length }) => length > 0);
       numbers.push(...keys.map((key) => Number(Buffer.from(key).toString().slice(2))));
       const rest: string | null = rests[0] ?? null;
       if (rest === null) read = null;

@@ -1,7 +1,8 @@
-import { latin1, quoteKey } from "../../kv/machine/byte-strings.ts";
+import { quoteKey } from "../../kv/machine/byte-strings.ts";
 import type { DraftTerms, ReadKeys } from "../messages/call-batch.ts";
 import type { KeyRead } from "../../kv/machine/handler-reads.ts";
 import type { KeyWrites, Lifetime } from "../../kv/machine/key-writes.ts";
+import { RecordTexts } from "./record-texts.ts";
 
 const PAGE_MIN_KEYS = 32;
 const PAGE_MAX_KEYS = 4096;
@@ -119,23 +120,19 @@ export class KeyView {
     this.tripCount += 1;
     const answer = this.#readKeys(reads);
     if (answer === null) return false;
-    let at = 0;
-    const next = (): string => {
-      const text = latin1(answer.records[at] as Uint8Array);
-      at += 1;
-      this.#fetchedBytes += STRING_OVERHEAD_BYTES + text.length;
-      return text;
-    };
+    const records = new RecordTexts(answer.records);
+    this.#fetchedBytes += answer.records.length;
     answer.counts.forEach((count, position) => {
       const read = reads[position] as KeyRead;
       const id = idOf(read);
-      this.#fetchedBytes += STRING_OVERHEAD_BYTES + id.length;
+      this.#fetchedBytes += STRING_OVERHEAD_BYTES * (1 + count) + id.length;
       if (typeof read === "string") {
-        this.#values.set(id, count === 0 ? null : next());
+        this.#values.set(id, count === 0 ? null : records.nextValue());
         const remainingMs = answer.remainingMs[position] ?? null;
         if (remainingMs !== null) this.#remainingMs.set(id, remainingMs);
       } else {
-        const pairs = Array.from({ length: count }, next);
+        const pairs: string[] = [];
+        while (pairs.length < count) pairs.push(records.nextKey(), records.nextValue());
         this.#pages.set(id, { pairs, rest: answer.rests[position] ?? null });
       }
     });
@@ -168,7 +165,7 @@ export class KeyView {
 
   /** For the engine itself, whose decision a lease's end cannot make wrong. */
   peek(key: string): string | null {
-    const written = this.#inFlight.get(key);
+    const written = this.#inFlight.size === 0 ? undefined : this.#inFlight.get(key);
     if (written !== undefined) return written.value;
     const fetched = this.#values.get(key);
     if (fetched !== undefined) return fetched;
@@ -201,11 +198,12 @@ export class KeyView {
       if (key === undefined) return;
       // Each source that has the key moves past it, and the newest one gives the value.
       let value = key === stored.key() ? stored.take() : null;
+      const isOwn = key === ownKeys.at(-1);
       if (key === written) {
         value = this.peek(key);
         at += isReverse ? -1 : 1;
-      } else if (!own.has(key)) this.#checkLease(key);
-      if (own.has(key)) value = own.get(ownKeys.pop() as string) ?? null;
+      } else if (!isOwn) this.#checkLease(key);
+      if (isOwn) value = own.get(ownKeys.pop() as string) ?? null;
       if (value !== null) yield [key, value];
     }
   }
@@ -230,7 +228,8 @@ export class KeyView {
   }
 
   #checkLease(key: string): void {
-    if (!this.#leasedKeys.has(key)) return;
+    // V8 interns a string to look it up, even in an empty Set, which costs more than reading its key.
+    if (this.#leasedKeys.size === 0 || !this.#leasedKeys.has(key)) return;
     throw new RangeError(`the key ${quoteKey(key)} has a lease, and ${AFTER_UPGRADE}`);
   }
 

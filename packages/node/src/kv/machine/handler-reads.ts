@@ -1,5 +1,6 @@
 import { bytesOf, latin1 } from "./byte-strings.ts";
 import { WORK_BUDGET_PER_TURN } from "../../ports/work.ts";
+import { joinRecords } from "../encoding/records.ts";
 import { rangeBeyond, visitRangeUntilWorkLimit } from "../mvcc/key-range.ts";
 import type { VersionStore } from "../mvcc/version-store.ts";
 import { NO_SLOT } from "../mvcc/version-table.ts";
@@ -23,8 +24,8 @@ export interface KeyAnswer {
   readonly remainingMs: (number | null)[];
   /** The keys that have a lease, if the draft may not use leases. */
   readonly leasedKeys: string[];
-  /** A key's value, or a range's keys and values in turn. */
-  readonly records: Uint8Array[];
+  /** Joined: a key's value, or a range's keys and values in turn. */
+  readonly records: Uint8Array;
 }
 
 interface ReadPoint {
@@ -53,14 +54,19 @@ export function timeToLiveOf(
   return Math.max(0, (lease?.endsAtMs ?? 0) - now.clusterTimeMs);
 }
 
-/** Answers as many reads as one trip may. The records are valid only until the next entry is applied. */
+/** Answers as many reads as one trip may. */
 export function answerReads(
   versions: VersionStore,
   reads: readonly KeyRead[],
   { revision, listsLeasedKeys, remainingMsOf }: ReadPoint,
 ): KeyAnswer {
-  const answer: KeyAnswer = { counts: [], rests: [], remainingMs: [], leasedKeys: [], records: [] };
-  const { records } = answer;
+  const answer: Omit<KeyAnswer, "records"> = {
+    counts: [],
+    rests: [],
+    remainingMs: [],
+    leasedKeys: [],
+  };
+  const records: Uint8Array[] = [];
   const moment = { revision, sub: Infinity };
   const workLimit = versions.work + TRIP_MAX_WORK;
   let sizeBytes = 0;
@@ -110,5 +116,5 @@ export function answerReads(
     answer.counts.push(records.length - lengthBefore);
     if (isSpent()) break;
   }
-  return answer;
+  return { ...answer, records: joinRecords(records) };
 }
