@@ -164,8 +164,9 @@ test("ledger.ts: goes on with the accounts and the index that ledger-migration.t
 
 test("deadlines.ts: deadlines that a revert brings back ring without another command", async () => {
   const clock = testStateMachine(deadlines, { timeMs: START_MS });
-  for (const afterMs of [1000, 90_000])
+  for (const afterMs of [1000, 90_000]) {
     await clock.apply("add", { id: `after ${afterMs}`, atMs: START_MS + afterMs });
+  }
   const lost = keysUnder(clock, "due/");
   for (const [key] of lost) clock.delete(key);
   clock.advance(60_000);
@@ -231,8 +232,9 @@ test("jobs.ts: jobs wait in order in keys, and a failed one wakes the waiting wo
   const bodies = Array.from({ length: 20 }, (_, at) => `job ${at}`);
   for (const body of bodies) await outbox.apply("add", body);
   assert.equal(keysUnder(outbox, "queue/").length, 20);
-  for (const body of bodies)
+  for (const body of bodies) {
     assert.partialDeepStrictEqual(await outbox.apply("take", body), { body });
+  }
   await outbox.apply("fail", { worker: "job 3", error: "503" });
   assert.equal(await outbox.query("next", "idle"), null);
   outbox.advance(1000);
