@@ -98,10 +98,10 @@ export const KEY_ORDER_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     test: "packages/node/test/state-machines/reload.test.ts",
-    name: "draft-outlives-its-version",
+    name: "drafts-keep-the-first-prefixes",
     file: `${SOURCE}/service/state-machine/command-evaluator.ts`,
-    find: "isOfOldVersion || ",
-    replace: "",
+    find: "beginDraft(this.#processes.keyPrefixes)",
+    replace: "beginDraft((this.firstPrefixes ??= this.#processes.keyPrefixes))",
   },
   // Ending the chain that early would only cost a load of the state, because an ended chain proposes
   // nothing again. Here it goes on, so an abandoned outcome is proposed again behind the writes.
@@ -145,6 +145,15 @@ export const STATE_MACHINE_MUTANTS: readonly Mutant[] = [
   ...KEY_ORDER_MUTANTS,
   SPARED_LEASE_MUTANT,
   FATAL_TIMER_MUTANT,
+  // Only a switch between a draft's barrier and its first batch shows it.
+  {
+    rule: "store",
+    name: "draft-outlives-its-version",
+    file: `${SOURCE}/service/state-machine/command-evaluator.ts`,
+    find: "isOfOldVersion || ",
+    replace: "",
+    test: "packages/node/test/state-machines/reload.test.ts",
+  },
   // These show only if several members keep failing to run the module, which no simulated run does.
   {
     rule: "store",

@@ -102,9 +102,27 @@ test("reload: a running command ends on its version, and a put of a new prefix g
   assert.equal(await scene.until(running), 1);
 
   const next = app.apply("slow");
-  await scene.until(new Promise<void>((resolve) => scene.after(SLOW_MS / 2, resolve)));
+  await scene.runFor(SLOW_MS / 2);
   await scene.until(Promise.all([next, client.put("b/n", "100")]));
   // The command has read the key before the put, so it must not overwrite it.
+  assert.equal(await read("b/n"), 100);
+});
+
+test("reload: a draft that awaits its barrier runs no command of the new version", async (scene) => {
+  const { app, client, release, read, leader } = await start(scene);
+  const { driver, stateMachine } = leader.servingNode?.assembly ?? assert.fail();
+  release(2);
+  const next = stateMachine?.processes.createVersion() ?? assert.fail();
+  await scene.until(next.start());
+  await scene.until(client.put("a/x", "ends the open draft"));
+  const { lastLogIndex } = driver.live;
+  const command = app.apply("slow");
+  while (driver.live.lastLogIndex === lastLogIndex) await scene.runFor(0.1);
+  assert.equal(driver.lastApplied, lastLogIndex);
+  stateMachine?.processes.switchTo(next);
+
+  await scene.runFor(SLOW_MS / 2);
+  await scene.until(Promise.all([command, client.put("b/n", "100")]));
   assert.equal(await read("b/n"), 100);
 });
 
@@ -147,7 +165,7 @@ test("reload: a leader that dies between the steps leaves no version behind", as
   });
   release(2);
   const first = reloadModule(admin, 30_000).catch((error) => error.outcome);
-  await scene.until(new Promise<void>((resolve) => scene.after(2000, resolve)));
+  await scene.runFor(2000);
   leader.crash();
   assert.equal(await scene.until(first, 31_000), "unknown");
   assert.equal(await scene.until(app.apply("count")), 1);
@@ -173,7 +191,7 @@ test("reload: waiting queries ask the new version, and follow its prefixes", asy
   release(2);
   await reload();
   assert.equal(await scene.until(isNew, 1000), true);
-  await scene.until(new Promise<void>((resolve) => scene.after(1000, resolve)));
+  await scene.runFor(1000);
   await scene.until(client.put("b/x", "here"));
   assert.equal(await scene.until(b, 1000), "here");
 });
