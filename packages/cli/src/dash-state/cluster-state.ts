@@ -4,8 +4,16 @@ import type { FeedLine } from "./event-feed.ts";
 import type { LocalNode } from "./local-actions.ts";
 import type { NodeLink } from "./node-link.ts";
 import type { RecentEntries } from "./recent-entries.ts";
+import type { StoppedDisk } from "./stopped-disks.ts";
 import type { Timeline } from "./timeline.ts";
 import type { TrafficSample } from "./traffic.ts";
+
+/** The first page's list of what happened. */
+export interface Happenings {
+  readonly lines: readonly FeedLine[];
+  /** The feed's lines up to this `number` have been told or left out. */
+  readonly toldNumber: number;
+}
 
 /**
  * Everything that the dashboard knows about the cluster. All times are milliseconds on one clock.
@@ -15,12 +23,16 @@ export interface ClusterState {
   readonly links: ReadonlyMap<string, NodeLink>;
   /** The nodes whose processes were started on this machine. */
   readonly localNodes: readonly LocalNode[];
+  /** What the disks of those that are down hold. */
+  readonly disks: readonly StoppedDisk[];
   /** When those processes were last polled. */
   readonly localPolledAtMs: number;
   /** The time of the dashboard's last clock tick. */
   readonly lastTickAtMs: number;
   /** The lines of the event list. */
   readonly feed: readonly FeedLine[];
+  /** The shorter list on the first page. */
+  readonly happenings: Happenings;
   readonly samples: readonly TrafficSample[];
   readonly entries: RecentEntries;
   readonly timeline: Timeline;

@@ -19,6 +19,9 @@ const PAST_EVENT_MAX_AGE_MS = 12 * 3_600_000;
 /** The subject shown for events about the whole cluster. */
 export const CLUSTER_SUBJECT = "cluster";
 
+/** The subject of what the user did. */
+export const USER_SUBJECT = "you";
+
 /**
  * An event, described by a sentence that is split into `subject` and `text`. For example, "n1" and
  * "won the election".
@@ -30,6 +33,8 @@ export interface FeedNote {
   readonly text: string;
   /** Shown where `text` does not fit. */
   readonly shortText?: string;
+  /** What it tells of its subject, if other lines may tell the same. */
+  readonly topic?: "down" | "silent" | "back" | "partition" | undefined;
   /** For a report of the demo load: the term that began with the failover. */
   readonly failoverTerm?: number | undefined;
 }
@@ -47,6 +52,8 @@ export interface FeedLine extends FeedNote {
    * connected use the node's timestamp.
    */
   readonly atMs: number;
+  /** Whether it happened before the dashboard connected to its node. */
+  readonly isPast?: boolean;
   /** When the dashboard received the event. */
   readonly receivedMs: number;
   /** How many times the event happened within {@link MERGE_WINDOW_MS}. */
@@ -114,7 +121,7 @@ export function insertPastEvents(
   let atMs = feed.findLast(({ origin }) => origin?.node === reporter.node)?.atMs ?? -Infinity;
   const past = events.filter(isShown).reduce((lines: readonly FeedLine[], event) => {
     atMs = Math.max(atMs, Math.min(event.wallMs, nowMs));
-    return appendOrMergeLine(lines, { ...createLine(reporter, event, nowMs), atMs });
+    return appendOrMergeLine(lines, { ...createLine(reporter, event, nowMs), atMs, isPast: true });
   }, []);
   const firstNumber = newestLineNumber(feed) + 1;
   const allLines = [

@@ -6,18 +6,6 @@ import { OBSERVED_FACTS } from "../cluster/events/event-causes.ts";
 import { formatDuration } from "../shell/durations.ts";
 import type { FeedLine } from "./event-feed.ts";
 
-/** A node that finds the leader later than this after the election was away, so its line is news. */
-const FOLLOWS_WITHIN_MS = 1_000;
-
-const ELECTION_STEPS: ReadonlySet<FeedLine["kind"]> = new Set([
-  "roleChanged",
-  "termChanged",
-  "leaderChanged",
-  "electionStarted",
-  "voteGranted",
-  "voteRefused",
-]);
-
 /** The lines that tell how the leader `old` was replaced. */
 interface Story {
   readonly old: string;
@@ -32,6 +20,7 @@ interface Story {
 
 interface Cause {
   readonly text: string;
+  readonly topic?: FeedLine["topic"];
   /** The lines that the summary makes redundant. */
   readonly replaces?: readonly FeedLine[];
   /** The time without a leader, if it is longer than the winner knows. */
@@ -47,43 +36,26 @@ interface Summary {
 const PLAIN_NOTE = { kind: null, severity: "warning", occurrenceCount: 1 } as const;
 
 /**
- * Replaces the steps of every decided election with one line. Those of an undecided election stay,
- * because they are all there is to tell.
+ * Rewrites each win to tell its cause, and drops the lines that this makes redundant. A cause that
+ * `isTold` already is not repeated.
  */
-export function sumUpElections(feed: readonly FeedLine[]): readonly FeedLine[] {
-  const wins = feed.filter(({ kind, event }) => kind === "electionWon" && event !== undefined);
-  const latest = wins.at(-1);
-  if (latest === undefined) return feed;
-  const summaries = wins.map((win) => sumUp(feed, win));
+export function sumUpElections(
+  feed: readonly FeedLine[],
+  isTold: (line: FeedLine) => boolean,
+): readonly FeedLine[] {
+  const summaries = feed
+    .filter((line) => line.kind === "electionWon" && line.event !== undefined && !isTold(line))
+    .map((win) => sumUp(feed, win, isTold));
   const rewritten = new Map(summaries.flatMap(({ rewrites }) => rewrites));
   const replaced = new Set(summaries.flatMap(({ replaces }) => replaces));
-  const isDecided = (line: FeedLine): boolean =>
-    ELECTION_STEPS.has(line.kind) &&
-    Number(detail(line, "term")) <= termOf(latest) &&
-    (line.kind !== "leaderChanged" || line.atMs - latest.atMs < FOLLOWS_WITHIN_MS);
-  return withLoadBelowFailovers(
-    feed.flatMap(
-      (line) => rewritten.get(line) ?? (replaced.has(line) || isDecided(line) ? [] : line),
-    ),
-  );
+  return feed.flatMap((line) => rewritten.get(line) ?? (replaced.has(line) ? [] : line));
 }
 
-/** Moves each report of the demo load to the failover that it is about. */
-function withLoadBelowFailovers(lines: readonly FeedLine[]): readonly FeedLine[] {
-  const isAbout = (report: FeedLine, line: FeedLine): boolean =>
-    line.kind === "electionWon" && report.failoverTerm === termOf(line);
-  const reports = lines
-    .filter(({ failoverTerm }) => failoverTerm !== undefined)
-    .filter((report) => lines.some((line) => isAbout(report, line)));
-  return lines
-    .filter((line) => !reports.includes(line))
-    .flatMap((line) => {
-      const report = reports.find((one) => isAbout(one, line));
-      return report === undefined ? line : [line, { ...report, continuesLineAbove: true }];
-    });
-}
-
-function sumUp(feed: readonly FeedLine[], win: FeedLine): Summary {
+function sumUp(
+  feed: readonly FeedLine[],
+  win: FeedLine,
+  isTold: (line: FeedLine) => boolean,
+): Summary {
   const story = storyOf(feed, win);
   const cause = story === null ? null : causeOf(story);
   if (story === null || cause === null) {
@@ -92,29 +64,41 @@ function sumUp(feed: readonly FeedLine[], win: FeedLine): Summary {
     return { rewrites: [[win, line]], replaces: [] };
   }
   const took = formatDuration(cause.tookMs ?? leaderlessMs(story));
-  const { replaces = [] } = cause;
+  const { replaces = [], topic } = cause;
   const [firstSign] = replaces;
   // If a node was started in between, one line would tell the cause only after that restart.
-  if (firstSign !== undefined && hasStartBetween(feed, firstSign, win)) {
+  const isCauseTold = replaces.some(
+    (line) => isTold(line) && (line.topic === "down" || line.kind === "steppedDown"),
+  );
+  if (firstSign !== undefined && (isCauseTold || hasStartBetween(feed, firstSign, win))) {
     const text = `leads term ${termOf(win)} after ${took} without a leader`;
-    const causeLine = { ...firstSign, ...PLAIN_NOTE, subject: story.old, text: cause.text };
+    const causeLine = { ...firstSign, ...PLAIN_NOTE, subject: story.old, text: cause.text, topic };
     const winLine: FeedLine = { ...win, severity: "warning", text };
     return {
       rewrites: [
         [firstSign, causeLine],
         [win, winLine],
       ],
-      replaces,
+      replaces: [],
     };
   }
   const text = `${cause.text}; ${win.subject} leads term ${termOf(win)} after ${took}`;
   const shortText = `${cause.text}; ${win.subject}, term ${termOf(win)}, ${took}`;
-  const line: FeedLine = { ...win, subject: story.old, severity: "warning", text, shortText };
+  const line: FeedLine = {
+    ...win,
+    subject: story.old,
+    severity: "warning",
+    text,
+    shortText,
+    topic,
+  };
   return { rewrites: [[win, line]], replaces };
 }
 
 function hasStartBetween(feed: readonly FeedLine[], from: FeedLine, to: FeedLine): boolean {
-  return feed.slice(feed.indexOf(from), feed.indexOf(to)).some(({ kind }) => kind === "started");
+  return feed
+    .slice(feed.indexOf(from), feed.indexOf(to))
+    .some(({ kind, topic }) => kind === "started" || topic === "back");
 }
 
 /** Null if the winner knew of no leader, as in a first election or after its own restart. */
@@ -171,14 +155,15 @@ function causeOf(story: Story): Cause | null {
   }
   if (own.some((line) => isRefusalBy(old, line))) {
     const isReport = (line: FeedLine): boolean =>
-      detail(line, "peer") === old ||
+      (detail(line, "peer") === old && line.kind !== "peerConnected") ||
       line.origin?.establishes?.includes(OBSERVED_FACTS.down(old)) === true;
     const hasStopped = lines.some(({ subject, kind }) => subject === old && kind === "stopping");
-    return { text: hasStopped ? "shut down" : "crashed", replaces: lines.filter(isReport) };
+    const text = hasStopped ? "shut down" : "crashed";
+    return { text, topic: "down", replaces: lines.filter(isReport) };
   }
   const isTimeout = (line: FeedLine): boolean =>
     isPreVote(line) && leaderNamedBy(line) === old && detail(line, "reason") === "timerExpired";
-  return lines.some(isTimeout) ? { text: "went silent" } : null;
+  return lines.some(isTimeout) ? { text: "went silent", topic: "silent" } : null;
 }
 
 /** The node that was the leader at this event, or just before it. */

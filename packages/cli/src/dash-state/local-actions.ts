@@ -1,3 +1,4 @@
+import type { DiskReading } from "@quorate/node/playback";
 import type { NodeId } from "@quorate/wire";
 import type { StartProgress } from "../local-cluster/processes/start-progress.ts";
 import type { KnownProcess } from "../cluster/observation/node-answer.ts";
@@ -47,6 +48,8 @@ export type LocalActionResult =
 export interface LocalActions {
   /** The nodes of this cluster that were started here, running or not. */
   list(): Promise<readonly LocalNode[]>;
+  /** Reads a stopped node's disk without changing or locking it. Never rejects. */
+  readDisk(this: void, id: NodeId, signal: AbortSignal): Promise<DiskReading>;
   /** SIGKILL; resolves when the process is gone. */
   kill(id: NodeId): Promise<LocalActionResult>;
   /** Starts a stopped node with its old data and ports; resolves when it listens. */

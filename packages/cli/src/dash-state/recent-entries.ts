@@ -14,6 +14,9 @@ export type RecentEntries = ReadonlyMap<LogIndex, DescribedEntry>;
 /** The cache holds as many entries as a wide screen can show. */
 const ENTRIES_MAX = 200;
 
+/** How many entries before those it holds, besides the latest no-op. None is routine. */
+const OLDER_ENTRIES_MAX = 50;
+
 const BOOKKEEPING: ReadonlySet<string> = new Set([
   "noop",
   "beginEpoch",
@@ -31,6 +34,11 @@ export function isBookkeeping({ kind }: Pick<DescribedEntry, "kind">): boolean {
   return BOOKKEEPING.has(kind);
 }
 
+/** Whether the entry is bookkeeping other than the no-op that begins a term. */
+export function isRoutine(entry: Pick<DescribedEntry, "kind">): boolean {
+  return isBookkeeping(entry) && entry.kind !== "noop";
+}
+
 /** Whether the entry is a command that a user sent, as opposed to bookkeeping or a configuration. */
 export function isUsersEntry(entry: DescribedEntry): boolean {
   return !isBookkeeping(entry) && entry.kind !== "members" && entry.kind !== "joint";
@@ -42,7 +50,15 @@ export function isUsersEntry(entry: DescribedEntry): boolean {
  */
 export function withEntries(cache: RecentEntries, added: readonly DescribedEntry[]): RecentEntries {
   const kept = [...cache.values()].filter(({ index }) => index < (added[0]?.index ?? Infinity));
-  return new Map([...kept, ...added].slice(-ENTRIES_MAX).map((entry) => [entry.index, entry]));
+  const all = [...kept, ...added];
+  // Bookkeeping goes on in an idle cluster, and must not push out what the user did.
+  const older = all.slice(0, -ENTRIES_MAX).filter((entry) => !isRoutine(entry));
+  const lastNoop = older.findLast(({ kind }) => kind === "noop");
+  const cached = [
+    ...older.filter((entry, at) => entry === lastNoop || older.length - at <= OLDER_ENTRIES_MAX),
+    ...all.slice(-ENTRIES_MAX),
+  ];
+  return new Map(cached.map((entry) => [entry.index, entry]));
 }
 
 /** How many entries at the end of this node's log are not in the cache yet. */

@@ -1,16 +1,20 @@
-import type { NodeId, NodeStatus, PeerStatus } from "@quorate/wire";
+import type { DiskReading } from "@quorate/node/playback";
+import type { DescribedEntry, NodeId, NodeStatus, PeerStatus } from "@quorate/wire";
 import type { ClusterHealth, ClusterReport, NodeReport } from "../cluster/health/report-types.ts";
 import { reportedTermAt, roundTripBetween, statusOf } from "../cluster/health/node-health.ts";
 import { balancerLink } from "./balancer.ts";
 import type { FeedLine } from "./event-feed.ts";
+import { allHappenings } from "./happenings.ts";
+import { diskStateOf, knownLogOf } from "./known-log.ts";
 import { describeLastContact } from "./link-wording.ts";
 import type { LocalNode } from "./local-actions.ts";
 import type { NodeLink } from "./node-link.ts";
 import { shownLinks } from "./observations.ts";
 import { hasAnyStatus } from "./evaluate-health.ts";
 import type { ClusterState } from "./cluster-state.ts";
+import { readingOf } from "./stopped-disks.ts";
 import { unwitnessedOutageStart } from "./outage-start.ts";
-import { type Timeline, backdateFirstRolePeriods } from "./timeline.ts";
+import type { Timeline } from "./timeline.ts";
 import { recentRate, type TrafficSample } from "./traffic.ts";
 
 /** The cluster's health. `connecting`: the nodes have not had time to reply yet. */
@@ -21,6 +25,7 @@ export type Health = ClusterHealth | "connecting";
  * - `staging`: a learner that becomes a voter once it has caught up.
  * - `leaving`: being removed by the membership change in progress.
  * - `retired`: removed from the cluster.
+ * - `waiting`: it has no data, and waits for `quorate init` or to be added to a cluster.
  * - `cutOff`: in a minority partition.
  * - `silent`: a connection may be open, but the node does not reply.
  * - `lost`: unreachable from the dashboard.
@@ -39,6 +44,7 @@ export type NodeCondition =
   | "candidate"
   | "cutOff"
   | "starting"
+  | "waiting"
   | "down"
   | "silent"
   | "paused"
@@ -71,6 +77,8 @@ export interface NodeRow {
   readonly unavailabilityNote: string | null;
   /** The node's process, if the node was started on this machine. */
   readonly localNode: LocalNode | null;
+  /** What its disk holds, if it is a local node that is down. Null until that has been read. */
+  readonly disk: DiskReading | null;
 }
 
 /** The data for drawing the Raft logs of all nodes along one shared axis of log indexes. */
@@ -82,6 +90,8 @@ export interface LogScale {
   readonly recentEntryCount: number;
   readonly termStarts: Timeline["termStarts"];
   readonly entries: ClusterState["entries"];
+  /** The last entries on each disk that was read. */
+  readonly entriesOnDisks: readonly (readonly DescribedEntry[])[];
 }
 
 /** Everything that a screen shows. */
@@ -106,6 +116,8 @@ export interface ClusterView {
   readonly timeline: Timeline;
   /** The lines of the dashboard's list of cluster events. */
   readonly feed: readonly FeedLine[];
+  /** The first page's lines. A still picture cannot wait, so it also gets those that may yet change. */
+  readonly happenings: (isStill: boolean) => readonly FeedLine[];
   /**
    * The state of the dashboard's connection (link) to each node, shown while no node is reachable.
    * Empty if any node is reachable.
@@ -122,18 +134,19 @@ export function selectView(state: ClusterState, nowMs: number): ClusterView {
   const withProgress = (status: NodeStatus | null) =>
     status === null ? null : withInferredProgress(status, statuses);
   const leader = withProgress(reportedLeader);
+  const rows = report.nodes.map((node) => {
+    const row = rowOf(state, node, reportedLeader, nowMs);
+    return { ...row, status: withProgress(row.status) };
+  });
   return {
     nowMs,
     health: healthOf(state),
     report,
     hasFinishedConnecting: links.length > 0 && !isConnecting(links) && state.connectingVoters === 0,
     noLeaderForMs: report.leader === null ? nowMs - state.leaderSeenMs : 0,
-    rows: report.nodes.map((node) => {
-      const row = rowOf(state, node, reportedLeader, nowMs);
-      return { ...row, status: withProgress(row.status) };
-    }),
-    logScale: computeLogScale(state, leader),
-    timeline: backdateFirstRolePeriods(state.timeline, state.feed),
+    rows,
+    logScale: computeLogScale(state, rows, leader),
+    timeline: state.timeline,
     traffic: {
       writesPerSecond: recentRate(state.samples, "writesPerSecond"),
       readsPerSecond: recentRate(state.samples, "readsPerSecond"),
@@ -141,6 +154,7 @@ export function selectView(state: ClusterState, nowMs: number): ClusterView {
       samples: state.samples,
     },
     feed: state.feed,
+    happenings: (isStill) => (isStill ? allHappenings(state) : state.happenings).lines,
     connectionAttempts: links.some((link) => link.linkState === "live") ? [] : links,
   };
 }
@@ -204,8 +218,12 @@ function rowOf(
     roundTripMs: isLive ? roundTripBetween(leader, id, status) : null,
     progress: progressOf(peer),
     localNode,
+    disk: isLive ? null : readingOf(state.disks, id),
     ...describeOutage(state, isLive ? null : link, nowMs),
     ...(condition === "starting" ? { unavailabilityNote: describeStartupProgress(localNode) } : {}),
+    ...(condition === "waiting"
+      ? { status: null, unavailableForMs: null, unavailabilityNote: node.note }
+      : {}),
   };
 }
 
@@ -268,6 +286,7 @@ function conditionOf(
 ): NodeCondition {
   switch (node.health) {
     case "starting":
+    case "waiting":
     case "paused":
     case "silent":
     case "retired":
@@ -278,8 +297,6 @@ function conditionOf(
       return "down";
     case "replaced":
       return node.localState === "down" ? "down" : "refused";
-    case "waiting":
-      return "starting";
     case "stale leader":
       return "staleLeader";
     case "unreachable":
@@ -322,9 +339,13 @@ function outageNote(state: ClusterState, link: NodeLink, nowMs: number): string 
 /** Ten seconds of samples. */
 const RECENT_SAMPLES = 20;
 
-function computeLogScale(state: ClusterState, leader: NodeStatus | null): LogScale {
+function computeLogScale(
+  state: ClusterState,
+  rows: readonly NodeRow[],
+  leader: NodeStatus | null,
+): LogScale {
   const { samples, timeline } = state;
-  const lastIndex = Math.max(0, ...shownLinks(state).map((link) => link.status?.lastLogIndex ?? 0));
+  const lastIndex = Math.max(0, ...rows.map((row) => knownLogOf(row)?.lastLogIndex ?? 0));
   const oldestRecentSample = samples.slice(-RECENT_SAMPLES).find((sample) => sample.lastIndex > 0);
   return {
     lastIndex,
@@ -332,6 +353,7 @@ function computeLogScale(state: ClusterState, leader: NodeStatus | null): LogSca
     recentEntryCount: lastIndex - (oldestRecentSample?.lastIndex ?? lastIndex),
     termStarts: timeline.termStarts,
     entries: state.entries,
+    entriesOnDisks: rows.map((row) => diskStateOf(row)?.entries ?? []),
   };
 }
 

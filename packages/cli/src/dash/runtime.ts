@@ -4,6 +4,7 @@ import { LiveTraces } from "./live/live-traces.ts";
 import { LiveEpisodes } from "./slow-motion/live-episodes.ts";
 import { Dashboard } from "./controller/dashboard.ts";
 import type { ExitReason } from "./controller/dashboard-options.ts";
+import { DiskReader } from "./controller/disk-reader.ts";
 import { EntryReader } from "./controller/entry-reader.ts";
 import { abandonedAddresses } from "../dash-state/addresses.ts";
 import { ClusterClient } from "./controls/cluster-client.ts";
@@ -48,6 +49,7 @@ export class DashRuntime {
   #streamClient: QuorateClient | null = null;
   #streams: ClusterSubscriber | null = null;
   #demoLoad: DemoLoad | null = null;
+  #diskReader: DiskReader | null = null;
   /**
    * The latest fetch of the current page's data: whether it is in flight, what it asked for, and
    * when it may be repeated.
@@ -115,6 +117,11 @@ export class DashRuntime {
     const entryReader = new EntryReader(dashboard, () => this.#getStreamClient(), nowMs);
     if (this.#includesPastEvents && !this.#options.once) {
       dashboard.onChange(() => entryReader.fetchNewEntries());
+      const { localActions } = this.#options;
+      if (localActions !== null) {
+        this.#diskReader = new DiskReader(dashboard, localActions.readDisk);
+        dashboard.onChange(() => this.#diskReader?.update());
+      }
     }
     const load = new DemoLoad(
       () => this.#clusterClient.get(),
@@ -135,6 +142,7 @@ export class DashRuntime {
       clearInterval(timer);
     }
     this.#streams?.stop();
+    await this.#diskReader?.close();
     await this.#demoLoad?.close();
     await this.#lookupClient.close();
     await this.#clusterClient.close();
@@ -220,6 +228,7 @@ export class DashRuntime {
     if (query === this.#lastPageFetch.query && beganMs < this.#lastPageFetch.refreshAtMs) return;
     const { selected, lookups } = this.dashboard.model();
     if (selected === null) return;
+    if (selected.isStale && (ui.page === "log" || ui.page === "node")) return;
     this.#lastPageFetch.isInFlight = true;
     // A client that has seen a revision refuses older data. The history page reads the newest
     // revision, so it uses the cluster client. If it used the lookup client, the other pages could

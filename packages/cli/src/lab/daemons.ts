@@ -139,7 +139,7 @@ export class Daemons {
 
   /** Whether the node has recorded that `quorate recover` replaced its cluster with a new one. */
   isSuperseded(id: NodeId): boolean {
-    return existsSync(join(this.#directoryOf(id), REPLACED_FILE));
+    return existsSync(join(this.directoryOf(id), REPLACED_FILE));
   }
 
   /** Kills all running nodes and prepares a new cluster. */
@@ -152,7 +152,7 @@ export class Daemons {
     const nodes = this.ids.map((id, at) => ({
       id,
       address: this.addressOf(id),
-      directory: this.#directoryOf(id),
+      directory: this.directoryOf(id),
       log: logs[at],
     }));
     await runLabProgram(
@@ -175,7 +175,7 @@ export class Daemons {
     );
     const command = [
       childDaemonCommandLine(),
-      ["--name", id, "--data-dir", this.#directoryOf(id)],
+      ["--name", id, "--data-dir", this.directoryOf(id)],
       [
         "--cluster-id",
         this.#clusterId,
@@ -195,7 +195,7 @@ export class Daemons {
             ...(isBasicRaft ? BASIC_RAFT_FLAGS : []),
           ],
       ["--tick-ms", "25", "--log-level", "silent", ...flags],
-      existsSync(this.#directoryOf(id))
+      existsSync(this.directoryOf(id))
         ? []
         : [initialVoters.includes(id) ? "--bootstrap" : "--join"],
     ].flat();
@@ -241,7 +241,7 @@ export class Daemons {
     this.#killNodesAndDeleteData();
   }
 
-  #directoryOf(id: NodeId): string {
+  directoryOf(id: NodeId): string {
     return join(this.#folder, this.#clusterId, id);
   }
 }

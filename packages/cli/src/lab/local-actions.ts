@@ -1,5 +1,6 @@
 import type { NodeId } from "@quorate/wire";
 import type { LocalActionResult, LocalActions } from "../dash/index.ts";
+import { readDisk } from "../local-cluster/processes/read-disk.ts";
 import type { Daemons } from "./daemons.ts";
 
 /**
@@ -32,6 +33,7 @@ export function createLabActions(daemons: Daemons): LocalActions {
           };
         }),
       ),
+    readDisk: (id, signal) => readDisk(daemons.directoryOf(id), signal),
     kill: action((id) => daemons.kill(id)),
     start: action(start),
     restart: action((id) => daemons.kill(id).then(() => start(id))),

@@ -19,9 +19,10 @@ import { carriesEntry, eventsForWrite, type Write } from "./write-events.ts";
  * Builds the playback steps that show one write, from its proposal until it is applied. Such a list
  * of steps is called an episode. `foldedSteps` is a shorter version of the list, in which similar
  * steps are merged ("folded") into one. The result's `atMs` is a time from the nodes' traces, not
- * from this process's clock.
+ * from this process's clock. A trace has only a command's size, so the caller passes `commandText`
+ * if it knows it.
  */
-export function buildWriteEpisode(traces: Traces, write: Write): Episode {
+export function buildWriteEpisode(traces: Traces, write: Write, commandText?: string): Episode {
   const { order, shifts } = causalOrder(eventsForWrite(traces.records, write), traces.records);
   const coverage = new TraceCoverage(traces, "write", order, shifts);
   const eventSteps = buildSteps(order, coverage.uninvolvedStates(), (ordered) =>
@@ -32,7 +33,7 @@ export function buildWriteEpisode(traces: Traces, write: Write): Episode {
             foldRule: messageFoldRule(ordered, write),
           }),
         )
-      : stepsForLocalEvent(ordered.event, write),
+      : stepsForLocalEvent(ordered.event, write, commandText),
   );
   const steps = eventSteps.map(({ step }) => step);
   const nodes = involvedNodes(order);
@@ -87,10 +88,13 @@ function messageFoldRule(ordered: OrderedEvent, write: Write): FoldRule | undefi
 function stepsForLocalEvent(
   event: TraceEvent,
   { index, leaderId, isFromClient }: Write,
+  commandText: string | undefined,
 ): StepContent[] {
   const { nodeId: id, fact } = event;
   if (fact.kind === "propose") {
-    const sentence = `The leader ${id} accepts a command of ${fact.bytes} bytes, and appends it to its log as entry ${index}.`;
+    const command =
+      commandText === undefined ? `a command of ${fact.bytes} bytes` : `"${commandText}"`;
+    const sentence = `The leader ${id} accepts ${command}, and appends it to its log as entry ${index}.`;
     const request = { from: null, to: id, label: "write", verdict: "request" } as const;
     return [{ sentence, message: isFromClient ? request : null }];
   }

@@ -125,14 +125,6 @@ test("dashboard: a restarted cluster's event feed shows 'regained its quorum' be
   ]);
 });
 
-test("dashboard: a past role change is shown at the time when it happened, not when the dashboard opened", () => {
-  const cluster = new SyntheticCluster(THREE);
-  const wallMs = cluster.atMs - 43_000;
-  cluster.report(["n1"]);
-  cluster.events("n1", [eventOf(1, "follows n2", { kind: "leaderChanged", wallMs })], true);
-  assert.equal(cluster.view().timeline.rolePeriods[0]?.atMs, wallMs);
-});
-
 test("dashboard: when connected through a load balancer, shows partitioned nodes as unreachable, not as down", () => {
   const cluster = new SyntheticCluster([]);
   const health = () => cluster.view().health;

@@ -1,3 +1,6 @@
+import type { DiskState } from "../../../node/src/inspection/disk-state.ts";
+import type { LocalNode } from "../../src/dash-state/local-actions.ts";
+import { stopOf } from "../../src/dash-state/stopped-disks.ts";
 import { Dashboard } from "../../src/dash/controller/dashboard.ts";
 import type { DashboardOptions } from "../../src/dash/controller/dashboard-options.ts";
 import { frameLines } from "../../src/dash/screens/frame.ts";
@@ -56,6 +59,54 @@ export function afterFailover(options: Partial<DashboardOptions> = {}) {
   cluster.events("n4", [eventOf(1, "leads term 8", { severity: "good" })]);
   cluster.pass(8000);
   return all;
+}
+
+/**
+ * Three local nodes. n2 led term 7 and was killed, and its disk has been read. Its entry 1046 has
+ * survived, and 1047 has not. n3 has since written `entryCount` entries in term 8.
+ */
+export function deadLeader(entryCount = 5000) {
+  const all = driven({}, ["n1", "n2", "n3"]);
+  const { cluster } = all;
+  const nodes = cluster.ids.map((id): LocalNode => {
+    const isDead = id === "n2";
+    return { id, address: addressOf(id), state: isDead ? "stopped" : "running", pid: 1 };
+  });
+  cluster.refuse("n2");
+  cluster.input({ kind: "local", nodes });
+  const last = 1046 + entryCount;
+  const before = { term: 6, count: 1031 };
+  const newTerm = {
+    currentTerm: 8,
+    votedFor: "n3",
+    leaderId: "n3",
+    lastLogTerm: 8,
+    lastLogIndex: last,
+    commitIndex: last,
+    lastApplied: last,
+    logTail: [before, { term: 7, count: 15 }, { term: 8, count: entryCount }],
+  };
+  cluster.report(["n1"], newTerm);
+  cluster.report(["n3"], { ...newTerm, role: "leader", electionTimerLeft: null });
+  const state: DiskState = {
+    currentTerm: 7,
+    votedFor: "n2",
+    commitIndex: 1044,
+    snapshotIndex: 0,
+    firstLogIndex: 1,
+    lastLogIndex: 1047,
+    logTail: [before, { term: 7, count: 16 }],
+    entries: [1041, 1042, 1043, 1044, 1045, 1046, 1047].map((index) =>
+      index > 1041 && index < 1045
+        ? { index, term: 7, kind: "maintain", text: "maintenance" }
+        : { index, term: 7, kind: "put", text: `put x=${index}` },
+    ),
+    damage: null,
+  };
+  const stop = nodes.map(stopOf).find((one) => one !== null) ?? "";
+  cluster.input({ kind: "disk", disk: { nodeId: "n2", stop, reading: { state } } });
+  cluster.pass(3000);
+  return { ...all, nodes, state, stop };
 }
 
 /** A second of 3,000 writes, an entry each, in `reports` steps. */

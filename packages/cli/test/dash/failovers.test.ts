@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { NodeEvent } from "@quorate/wire";
 import { SeededRandom } from "@quorate/wire/random";
-import { sumUpElections } from "../../src/dash-state/failovers.ts";
 import { frameLines } from "../../src/dash/screens/frame.ts";
 import { driven } from "./driven.ts";
 import { SimulatedElections } from "./simulated-elections.ts";
@@ -28,6 +27,11 @@ function watched() {
       report(id, "voteGranted", { term, candidateId: winner });
     }
     cluster.pass(65);
+    const alive = cluster.ids.filter(
+      (id) => cluster.state.links.get(addressOf(id))?.linkState === "live",
+    );
+    cluster.report(alive, { currentTerm: term, leaderId: winner, role: "follower" });
+    cluster.report([winner], { currentTerm: term, leaderId: winner, role: "leader" });
     report(winner, "electionWon", { term });
     for (const id of othersThan(winner, old)) {
       report(id, "leaderChanged", { term, leaderId: winner });
@@ -40,14 +44,16 @@ function watched() {
     preVote(winner, old, "firstInOrder", 40);
     elect(winner, old);
   };
-  /** The rows of the first page's events at 80x24, without their times and glyphs. */
-  const events = (): string[] =>
-    frameLines(press(), { columns: 80, rows: 24 }, { colours: "none", ascii: false }).flatMap(
-      (line) => /^│ [\d:.]{12} . (.*?) *│$/u.exec(line)?.[1] ?? [],
-    );
+  const screen = () =>
+    frameLines(press(), { columns: 80, rows: 24 }, { colours: "none", ascii: false });
+  /** The rows of the first page's events once they have settled, without their times and glyphs. */
+  const events = (): string[] => {
+    cluster.pass(2250);
+    return screen().flatMap((line) => /^│ [\d:.]{12} . (.*?) *│$/u.exec(line)?.[1] ?? []);
+  };
   for (const id of othersThan("n2")) report(id, "leaderChanged", { term, leaderId: "n2" });
   cluster.pass(5000);
-  return { cluster, press, report, preVote, elect, crash, events };
+  return { cluster, press, report, preVote, elect, crash, events, screen };
 }
 
 test("dashboard: one line tells a crash, and the page of events keeps its details", () => {
@@ -64,43 +70,35 @@ test("dashboard: a crash is told before a restart that precedes the election", (
     cluster.refuse("n2");
     report("n4", "peerRefused", { peer: "n2" });
     preVote("n4", "n2", "firstInOrder", 0);
-    cluster.pass(1935);
+    cluster.pass(1435);
     report(restarted, "started");
     elect("n4", "n2");
     assert.deepEqual(
       events().map((line) => line.replace(/started \d+/u, "started")),
-      ["n2  crashed", `${restarted}  started`, "n4  leads term 8 after 2 s without a leader"],
+      ["n2  crashed", `${restarted}  started`, "n4  leads term 8 after 1.5 s without a leader"],
     );
   }
 });
 
-test("dashboard: the demo load's report stays below its own failover, and never shows without it", () => {
-  const { cluster, press, report, crash } = watched();
-  const tell = (failoverTerm: number) => {
-    const text = `writes of term ${failoverTerm}`;
+test("dashboard: the demo load's report continues its failover's line, or else names the term", () => {
+  const { cluster, report, crash, events, screen } = watched();
+  const tell = (failoverTerm: number) =>
     cluster.input({
       kind: "note",
-      note: { subject: "load", severity: "info", text, failoverTerm },
+      note: { subject: "load", severity: "info", text: "none lost", failoverTerm },
     });
-  };
-  const screen = () =>
-    frameLines(press(), { columns: 80, rows: 24 }, { colours: "none", ascii: false }).join("\n");
   crash("n2", "n4");
-  report("n1", "snapshotTaken");
+  report("n1", "retired");
   tell(8);
+  events();
   crash("n4", "n1");
+  events();
   tell(9);
-  for (let count = 0; count < 20; count += 1) {
-    assert.match(screen(), /n1 leads term 9 .*\n│ +└ writes of term 9/u);
-    assert.equal(
-      screen().includes("writes of term 8"),
-      /n4 leads term 8 .*\n│ +└ writes of term 8/u.test(screen()),
-    );
-    report("n1", "snapshotTaken");
-  }
-  press("3");
-  for (let count = 0; count < 2; count += 1) tell(10 + count);
-  assert.match(screen(), /load writes of term 10[^]*load writes of term 11/u);
+  events();
+  assert.match(
+    screen().join("\n"),
+    /load term 8: none lost.*\n.*n1 leads term 9 .*\n│ +└ none lost/u,
+  );
 });
 
 test("dashboard: a node that died before it opened is down since its crash, or for an unknown time", () => {
@@ -135,10 +133,7 @@ test("dashboard: a freeze counts from the last heartbeat, and the old leader's r
   cluster.pass(3000);
   report("n2", "steppedDown", { term: 8, ledTerm: 7, reason: "laterTerm" });
   report("n2", "leaderChanged", { term: 8, leaderId: "n4" });
-  assert.match(
-    events().join("\n"),
-    new RegExp(`^${line}\nn2 +steppedDown.*\nn2 +leaderChanged`, "u"),
-  );
+  assert.match(events().join("\n"), new RegExp(`^${line}\nn2 +steppedDown \\d+$`, "u"));
 });
 
 test("dashboard: a leader that lost its quorum is not said to be cut off, however soon it was replaced", () => {
@@ -146,15 +141,17 @@ test("dashboard: a leader that lost its quorum is not said to be cut off, howeve
   for (const [awayMs, silenceMs, line] of [
     [0, 350, "n2  lost quorum; n4 leads term 8 after 415 ms"],
     [935, 350, "n2  lost quorum; n4 leads term 8 after 1 s"],
-    [9935, 350, "n2  lost quorum; n4 leads term 8 after 10 s"],
-    [9935, 10_235, "n2  lost quorum; n4 leads term 8 after 10.3 s"],
+    [9935, 350, "n4  leads term 8 after 10 s without a leader"],
+    [9935, 10_235, "n4  leads term 8 after 10.3 s without a leader"],
   ] as const) {
     const { cluster, report, preVote, elect, events } = watched();
     report("n2", "steppedDown", { term: 7, ledTerm: 7, reason: "quorumSilent" });
+    cluster.report(["n2"], { role: "follower", leaderId: null });
     cluster.pass(awayMs);
     preVote("n4", "n2", "timerExpired", silenceMs);
     elect("n4", "n2");
-    assert.deepEqual(events(), [line]);
+    // After a long time, the cause has been told already.
+    assert.deepEqual(events(), awayMs < 2000 ? [line] : ["n2  steppedDown 5", line]);
   }
 });
 
@@ -162,7 +159,7 @@ test("dashboard: a leader that is cut off may step down after its successor has 
   const { cluster, report, preVote, elect, events } = watched();
   preVote("n4", "n2", "timerExpired", 350);
   elect("n4", "n2");
-  cluster.pass(200);
+  cluster.pass(100);
   report("n2", "steppedDown", { term: 7, ledTerm: 7, reason: "quorumSilent" });
   assert.deepEqual(events(), ["n2  lost quorum; n4 leads term 8 after 415 ms"]);
 });
@@ -201,6 +198,7 @@ test("dashboard: with names of 11 characters and a term of three digits, the tim
       eventOf(2, "campaigns", { kind: "electionStarted", details: { reason }, monotonicMs: 0 }),
       eventOf(3, won, { kind: "electionWon", term: 123, monotonicMs: 650 }),
     ]);
+    cluster.pass(2250);
     const size = { columns: 80, rows: 24 };
     const lines = frameLines(press(), size, { colours: "none", ascii: false });
     assert.match(lines.join("\n"), line);
@@ -220,21 +218,79 @@ test("dashboard: a transfer is one line, and an aborted one does not explain a l
   assert.equal(events().at(-1), "n4  crashed; n1 leads term 9 after 65 ms");
 });
 
-test("dashboard: two failovers stay above the latest events", () => {
-  const { report, crash, events } = watched();
+test("dashboard: the last failover stays in the caption once its line has scrolled away", () => {
+  const { report, crash, events, screen } = watched();
   crash("n2", "n4");
-  crash("n4", "n1");
-  for (let count = 0; count < 20; count += 1) report("n1", "snapshotTaken");
-  report("n1", "retired");
-  assert.match(events().join("\n"), /^n2 +crashed; n4 .*\nn4 +crashed; n1 [^]*retired \d+$/u);
+  events();
+  assert.doesNotMatch(screen().join("\n"), /─ Events .*crashed/u);
+  for (let count = 0; count < 20; count += 1) report("n1", "retired");
+  assert.ok(events().every((line) => line.includes("retired")));
+  assert.match(screen().join("\n"), /─ Events .* n2 crashed; n4 leads term 8 after 65 ms ─/u);
 });
 
-test("dashboard: a follower's crash and an undecided election are told in full", () => {
-  const { cluster, preVote, crash, events } = watched();
-  crash("n2", "n4");
-  cluster.refuse("n5");
-  preVote("n1", "n4", "timerExpired", 350);
-  assert.match(events().join("\n"), /n5 +is down.*\nn1 +roleChanged/u);
+test("dashboard: each follower's death and return is one line", () => {
+  const { cluster, report, events } = watched();
+  for (const id of ["n4", "n5"]) cluster.refuse(id);
+  for (const id of ["n1", "n2", "n3"]) {
+    for (const peer of ["n4", "n5"]) report(id, "peerDisconnected", { peer });
+    for (const peer of ["n4", "n5"]) report(id, "peerRefused", { peer });
+  }
+  const deaths = ["n4  is down (connection refused)", "n5  is down (connection refused)"];
+  assert.deepEqual(events(), deaths);
+  cluster.report(["n4"], { bootId: "new", uptimeMs: 100 });
+  report("n4", "started", { lastLogIndex: 1047 });
+  for (const id of ["n1", "n2", "n3"]) report(id, "peerConnected", { peer: "n4" });
+  report("n4", "leaderChanged", { term: 7, leaderId: "n2" });
+  assert.deepEqual(events(), [...deaths, "n4  is back after 2 s (restarted)"]);
+});
+
+test("dashboard: a crash that was told before the election is not told again", () => {
+  const { cluster, report, preVote, elect, events } = watched();
+  cluster.refuse("n2");
+  report("n4", "peerRefused", { peer: "n2" });
+  preVote("n4", "n2", "firstInOrder", 0);
+  const told = events();
+  assert.deepEqual(told, ["n2  is down (connection refused)"]);
+  elect("n4", "n2");
+  assert.deepEqual(events(), [...told, "n4  leads term 8 after 2.3 s without a leader"]);
+});
+
+test("dashboard: a frozen leader is told once, although the dashboard notices it later", () => {
+  const { cluster, preVote, elect } = watched();
+  preVote("n4", "n2", "timerExpired", 350);
+  elect("n4", "n2");
+  cluster.pass(4000, ["n2"]);
+  assert.match(cluster.feed().at(-1) ?? "", /n2 is connected but silent/u);
+  assert.deepEqual(
+    cluster.state.happenings.lines.map(({ text }) => text),
+    ["went silent; n4 leads term 8 after 415 ms"],
+  );
+});
+
+test("dashboard: however late the nodes report, the first page's events only grow, and tell each win once", () => {
+  const ids = ["n1", "n2", "n3", "n4", "n5"];
+  for (let seed = 0; seed < 5; seed += 1) {
+    const random = new SeededRandom(String(seed));
+    const simulation = new SimulatedElections(ids, random);
+    simulation.run(1500);
+    const cluster = SyntheticCluster.healthy(ids);
+    const queues = ids.map((id) => simulation.events.filter(({ node }) => node === id));
+    while (queues.some(({ length }) => length > 0)) {
+      const before = cluster.state.happenings.lines;
+      for (const { node, event } of random.pick(queues).splice(0, 3)) cluster.events(node, [event]);
+      cluster.pass(random.below(300));
+      assert.deepEqual(cluster.state.happenings.lines.slice(0, before.length), before);
+    }
+    cluster.pass(2250);
+    const termsWon = (events: readonly (NodeEvent | undefined)[]) =>
+      events
+        .flatMap((event) => (event?.kind === "electionWon" ? event.term : []))
+        .toSorted((a, b) => a - b);
+    assert.deepEqual(
+      termsWon(cluster.state.happenings.lines.map(({ event }) => event)),
+      termsWon(simulation.events.map(({ event }) => event)),
+    );
+  }
 });
 
 test("dashboard: an election without an old leader names no cause, and fits with five nodes", () => {
@@ -242,7 +298,10 @@ test("dashboard: an election without an old leader names no cause, and fits with
   const text = "leads term 1 with 3 of 5 votes (n1 n2 n4), elected in 65 ms";
   cluster.events("n2", [eventOf(1, text, { kind: "electionWon", term: 1 })]);
   assert.deepEqual(
-    sumUpElections(cluster.state.feed).map((line) => line.text),
+    cluster
+      .view()
+      .happenings(true)
+      .map((line) => line.text),
     ["leads term 1 with 3 of 5 votes, elected in 65 ms"],
   );
 });
@@ -264,7 +323,7 @@ test("dashboard: in simulated elections that it learns of afterwards, every summ
       );
     }
     const wins = simulation.events.filter(({ event }) => event.kind === "electionWon");
-    for (const { subject, text } of sumUpElections(cluster.state.feed)) {
+    for (const { subject, text } of cluster.view().happenings(true)) {
       const [, cause, winner, term] = /^(.*); (n\d) leads term (\d+) after \d/u.exec(text) ?? [];
       if (cause === undefined) continue;
       causes.add(cause);

@@ -69,15 +69,14 @@ test("dashboard: the first page folds bookkeeping, and keeps the latest write an
   ];
   const failover = " noop beginEpoch maintain";
   const readme = `noop members upgrade openSession put closeSession${failover}`;
-  assert.equal(boxesOf(readme, large)[0], "│1 no-op│…│1 hello=world│…│2 no-op│…┃");
-  assert.equal(boxesOf(readme, small)[0], "│…│1 hello=world│…│2│…┃");
+  assert.equal(boxesOf(readme, large)[0], "│1 no-op│×3│1 hello=world│1│2 no-op│2│2┃");
+  assert.equal(boxesOf(readme, small)[0], "│×4│1 hello=wo…│1│2│2│2┃");
   const later = readme + failover.repeat(3) + " maintain".repeat(150);
-  assert.equal(boxesOf(later, small)[0], "│…│1 hello=world│…│5 │…┃");
-  assert.equal(boxesOf(later, small, 1)[0], "│…│1 hello=world│…│…┃");
+  assert.equal(boxesOf(later, small)[0], "│×4│1 hel…│×10│5│×151│5┃");
   // A fold does not hide that a log is shorter.
   assert.deepEqual(boxesOf(readme, large, 1).slice(1), [
-    "│1 no-op│…│1 hello=world│…│2 no-op│…│…┃",
-    "│1 no-op│…│1 hello=world│…│2 no-op│…┃",
+    "│1 no-op│×3│1 hello=world│1│2 no-op│2│2┃",
+    "│1 no-op│×3│1 hello=world│1│2 no-op│2┃",
   ]);
 });
 
@@ -93,7 +92,7 @@ test("dashboard: a box keeps the end of a long key, and the first operation of s
     ["txn: put x=1", "txn x=1"],
     ["3 operations: put x=1, del y, txn: put z=2", "x=1 +2"],
     ["2 operations: apply add 1, apply add 2", "apply add 1 +1"],
-    ['40 operations: apply transfer {"from":"ann"}, apply tra…', "apply trans… +39"],
+    ['40 operations: apply transfer {"from":"ann"}, apply tra…', "apply transfer… +39"],
     ["revoke lease 12", "revoke leas…"],
   ] as const) {
     const entry = { index: 1, term: 1, kind: "put", text };
@@ -183,6 +182,7 @@ test("dashboard: the latest election win stays visible after many later events",
   for (let at = 3; at < 30; at += 1) {
     cluster.events("n4", [eventOf(at, `event ${at}`, { term: 8 })]);
   }
+  cluster.pass(2250);
   for (const size of SIZES) {
     const lines = frameLines(press(), size, { colours: "none", ascii: false });
     assert.match(lines.join("\n"), /n4 +won[^]*event 29/u);

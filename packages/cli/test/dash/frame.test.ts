@@ -8,7 +8,7 @@ import { NO_LOOKUPS } from "../../src/dash/controls/lookups.ts";
 import { type DrawingStyle, frameLines } from "../../src/dash/screens/frame.ts";
 import type { ScreenModel } from "../../src/dash/screens/model.ts";
 import { INITIAL_UI, type UiState } from "../../src/dash/controls/ui-state.ts";
-import { afterFailover, busySecond, driven } from "./driven.ts";
+import { afterFailover, busySecond, deadLeader, driven } from "./driven.ts";
 import { MemoryTerminal } from "./terminal.ts";
 import { cutFrom, eventOf, statusOf, SyntheticCluster } from "./synthetic.ts";
 
@@ -90,7 +90,7 @@ const STATES: Readonly<Record<string, () => ScreenModel>> = {
       },
     });
     cluster.events("n1", [
-      eventOf(1, "voted for n2 in term 7"),
+      eventOf(1, "voted for n2 in term 7", { kind: "voteGranted" }),
       eventOf(2, "", { kind: "committed", details: { firstIndex: 1041, lastIndex: 1045 } }),
     ]);
     cluster.events("n2", [
@@ -194,6 +194,7 @@ const STATES: Readonly<Record<string, () => ScreenModel>> = {
   events: () => afterFailover().press("3"),
   speed: () => afterFailover().press("4"),
   editor: () => driven().press("P", "right", "down", "right"),
+  "dead-node": () => deadLeader().press("down", "enter"),
   node: () => ({ ...driven().press("down", "enter"), lookups: CONTENTS }),
   log: () => ({ ...driven().press("down", "2"), lookups: CONTENTS }),
   keys: () => ({ ...driven().press("down", "5"), lookups: CONTENTS }),
@@ -224,7 +225,7 @@ function assertFits(lines: readonly string[], columns: number, rows: number): vo
 }
 
 /** Further pages are approved at the smallest size and the two usual ones. */
-const PAGES = ["compare", "events", "speed", "editor", "node", "log", "keys"];
+const PAGES = ["compare", "events", "speed", "editor", "node", "dead-node", "log", "keys"];
 const COLOURED: DrawingStyle = { colours: "256", ascii: false };
 
 describe("dashboard screens: golden files, rendered by a terminal emulator", () => {
@@ -340,6 +341,7 @@ describe("dashboard screens: terminal sizes and untrusted text", () => {
   it("control characters in events and messages do not reach the terminal", () => {
     const cluster = SyntheticCluster.healthy(["n1", "n2"]);
     cluster.events("n1", [eventOf(1, "evil \u001B[2J\u009B31m\u202Etext\r\n")]);
+    cluster.pass(250);
     const text = "wrote \u001B]0;title\u0007";
     const model = modelOf(cluster, { message: { severity: "good", text } });
     const lines = frameLines(model, { columns: 80, rows: 24 }, PLAIN);

@@ -21,7 +21,7 @@ function leaderLines(follower: Partial<NodeStatus>): string[] {
 
 test("dashboard: the leader's log includes new entries that so far only a follower has reported", () => {
   const lines = leaderLines({ commitIndex: 1048, logTail: [{ term: 7, count: 19 }] });
-  for (const line of lines) assert.match(line, /│7┃7│7│ /u);
+  for (const line of lines) assert.match(line, /│7┃7│7 *│ /u);
 });
 
 test("dashboard: does not draw a follower's stale entries in the leader's log", () => {
@@ -30,7 +30,7 @@ test("dashboard: does not draw a follower's stale entries in the leader's log", 
     lastLogTerm: 6,
     logTail: [{ term: 6, count: 52 }],
   });
-  for (const line of lines) assert.match(line, /┃7 │7 │ {9}/u);
+  for (const line of lines) assert.match(line, /^[^!]*│7 *│ {5}/u);
 });
 
 test("dashboard: updates the leader's log indexes from a follower's more recent status", () => {

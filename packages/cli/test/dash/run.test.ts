@@ -35,6 +35,8 @@ class ScriptedProcesses implements LocalActions {
     return Promise.resolve(nodes);
   }
 
+  readonly readDisk: LocalActions["readDisk"] = () => Promise.resolve({ problem: "it has none" });
+
   async kill(id: string): Promise<LocalActionResult> {
     this.calls.push(`kill ${id}`);
     this.#stopped.add(id);
@@ -237,8 +239,8 @@ describe("dash: on a terminal", () => {
   it("the dashboard shows status changes, events and dropped-event notices as they arrive", async (t) => {
     const { terminal, nodes } = await start(t);
     await terminal.shows(/LEADER/u);
-    nodes[0]?.change({ commitIndex: 77_777 });
-    await terminal.shows(/n1 .* 77777/u);
+    nodes[0]?.change({ currentTerm: 777 });
+    await terminal.shows(/n1 .* 777/u);
     nodes[0]?.tell({ type: "StreamEvents", events: [eventOf(2, "voted for n2 in term 7")] });
     await terminal.shows(/· n1 {2}voted for n2 in term 7/u);
     nodes[0]?.tell({ type: "StreamGap", lost: 3 });
@@ -338,12 +340,12 @@ describe("dash: key bindings", () => {
     await terminal.shows(/3\/3 up/u);
     terminal.press(" ");
     await terminal.shows(/■ FROZEN/u);
-    nodes[0]?.change({ commitIndex: 88_888 });
+    nodes[0]?.change({ currentTerm: 888 });
     terminal.press("xy");
     await terminal.shows(/the screen is frozen; press space to return to the live view/u);
-    assert.doesNotMatch(terminal.text(), /88888/u);
+    assert.doesNotMatch(terminal.text(), /n1 .* 888/u);
     terminal.press(" ");
-    await terminal.shows(/88888/u);
+    await terminal.shows(/n1 .* 888/u);
     assert.deepEqual(processes.calls, []);
   });
 

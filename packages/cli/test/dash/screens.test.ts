@@ -115,7 +115,7 @@ describe("dashboard screens: a cluster under load", () => {
     assert.doesNotMatch(screen(), /cluster committed/u);
   });
 
-  it("the overview page merges connection events into one line, but shows a warning separately", () => {
+  it("the overview page leaves connections to the page of events, but shows a warning about one", () => {
     const { cluster, screen } = SITUATIONS.healthy();
     for (const id of ["n1", "n3", "n4", "n5"]) {
       const connected = [1, 2].map((at) =>
@@ -124,7 +124,8 @@ describe("dashboard screens: a cluster under load", () => {
       cluster.events(id, connected);
     }
     cluster.events("n5", [eventOf(3, "found n1", { kind: "peerConnected", severity: "warning" })]);
-    assert.match(screen(), /leads term 7[^]*n1 +connected 1 \(\+7 similar\).*\n.*found n1/u);
+    cluster.pass(250);
+    assert.match(screen(), /│.*leads term 7.*\n.*found n1/u);
   });
 
   it("dashboard: an event about lost data files is not merged with the slow-disk events before it", () => {
@@ -134,6 +135,7 @@ describe("dashboard screens: a cluster under load", () => {
       "n1",
       names.map((name, at) => eventOf(at + 1, `${name} ${at}`, encodeEventName(name, {}))),
     );
+    cluster.pass(250);
     assert.match(screen(), /persistSlow 0 \(\+1 similar\).*\n.*filesLost/u);
   });
 

@@ -29,9 +29,13 @@ function healthy(options: Partial<DashboardOptions> = {}): TestDashboard {
     cluster.pass(500);
   }
   cluster.events("n2", [
-    eventOf(1, "leads term 7 with 3 of 5 votes (n1 n2 n4), 14 ms", { severity: "good" }),
+    eventOf(1, "leads term 7 with 3 of 5 votes (n1 n2 n4), 14 ms", {
+      kind: "electionWon",
+      severity: "good",
+    }),
     eventOf(2, "", { kind: "committed", details: { firstIndex: 1018, lastIndex: 1045 } }),
   ]);
+  cluster.pass(250);
   return all;
 }
 
@@ -45,8 +49,10 @@ function election(options: Partial<DashboardOptions> = {}): TestDashboard {
   cluster.report(["n3"], { ...voted, role: "candidate", votesGranted: 2 });
   cluster.report(["n4"], { leaderId: null, role: "preCandidate", votesGranted: 1 });
   cluster.report(["n5"], { leaderId: null, electionTimerLeft: 0.2 });
-  cluster.events("n3", [eventOf(1, "became candidate in term 8", { term: 8 })]);
-  cluster.events("n1", [eventOf(1, "voted for n3 in term 8", { term: 8 })]);
+  cluster.events("n3", [
+    eventOf(1, "became candidate in term 8", { kind: "electionStarted", term: 8 }),
+  ]);
+  cluster.events("n1", [eventOf(1, "voted for n3 in term 8", { kind: "voteGranted", term: 8 })]);
   cluster.pass(250);
   return all;
 }

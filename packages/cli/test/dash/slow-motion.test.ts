@@ -130,7 +130,7 @@ test("the slow-motion and sequence pages fit terminals from 40x8 to 200x60", asy
 test("the demo load is refused on a cluster that was not started on this machine", () => {
   const { ui } = driven().press("l");
   assert.equal(ui.isDemoLoadRunning, false);
-  assert.match(ui.message?.text ?? "", /only on a cluster started on this machine/u);
+  assert.match(ui.message?.text ?? "", /needs a cluster from quorate up; quorate bench/u);
 });
 
 test("the HTML report draws at most eight elections and one write, with all text escaped", () => {

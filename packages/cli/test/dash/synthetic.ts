@@ -115,7 +115,7 @@ export function eventOf(
 ): NodeEvent {
   return {
     sequence,
-    kind: "voteGranted",
+    kind: "adminRequest",
     severity: "info",
     term: 7,
     wallMs: NOON,

@@ -67,6 +67,25 @@ test("Raft demo player: a committed entry that was overwritten is marked as a co
   assert.match(screenOf(player), /n1 .*│ 2!/u);
 });
 
+test("Raft demo player: Tab opens a node's page, which shows its crash and its restart at 80x24", () => {
+  const player = new StoryPlayer(figure8, PLAYING);
+  for (let count = 0; count < 5; count += 1) player.press("", { tab: true });
+  const screens = figure8.steps.map(() => {
+    player.press("", { rightArrow: true });
+    for (let frame = 0; frame < 3; frame += 1) player.animate(DAY_MS);
+    return screenOf(player);
+  });
+  assert.match(
+    screens.join("\n"),
+    /n5, killed[^]*IN MEMORY: lost[^]*IN MEMORY: rebuilt[^]*It restarted/u,
+  );
+  for (const screen of screens) {
+    assert.match(screen, /currentTerm \d[^]*Entries of n5.*\n.*INDEX.*\n│ +\d/u);
+  }
+  player.press("", { escape: true });
+  assert.match(screenOf(player), /─ Logs/u);
+});
+
 test("Raft demo player: a scenario's failure stays on screen until Enter, even if no node has started", async () => {
   const film = new FilmEditor("figure-7", "A question");
   const player = new StoryPlayer(film, PLAYING);

@@ -35,7 +35,7 @@ test(
 
     terminal.press("X", "y");
     await terminal.shows(/e replays the election/u);
-    await terminal.shows(/crashed; .*\n.*slowest write .*; none lost or applied twice/u);
+    await terminal.shows(/crashed; [^]*slowest write .*; none lost or applied twice/u);
     const { revision } = await stored();
     await until(
       "writes through the new leader",
@@ -52,7 +52,7 @@ test(
     // A frozen leader keeps its connections, so a write is sent to it, and must be sent again.
     await quorate.succeed("start");
     await quorate.succeed("pause", "leader");
-    await terminal.shows(/went silent; .*\n.*slowest write .*, [1-9]\d* retried, .*; none lost/u);
+    await terminal.shows(/went silent; [^]*slowest write .*, [1-9]\d* retried, .*; none lost/u);
     await quorate.succeed("resume");
 
     terminal.press("Space", "l");

@@ -207,7 +207,9 @@ test("'quorate why slow': names a slow handler, and a disk only if it explains t
 test("'quorate why': the start of an election is listed before the votes, even if a voter's clock is behind", () => {
   const evidence = evidenceOf({ n2: { role: "follower" } });
   const details = { candidateId: "n3", term: 8 };
-  evidence.events.set("n1", [eventOf(1, "voted", { details, wallMs: NOON - 9_000 })]);
+  evidence.events.set("n1", [
+    eventOf(1, "voted", { kind: "voteGranted", details, wallMs: NOON - 9_000 }),
+  ]);
   evidence.events.set("n3", [eventOf(1, "campaigned", { kind: "electionStarted", details })]);
   assert.deepEqual(whyNoLeader(evidence).facts, ["n3 campaigned", "n1 voted"]);
 });

@@ -3,10 +3,12 @@
  * result as JSON, or the error on stderr.
  */
 import { rmSync } from "node:fs";
+import { constants, getPriority, setPriority } from "node:os";
 import type { ArchiveJob, BackupErrorCode, BackupSummary } from "@quorate/wire/backup";
 import { BackupDecoder, BackupError } from "@quorate/wire/backup";
 import { errorText } from "@quorate/wire/text";
 import type { DirectoryReport } from "../inspection/directory-report.ts";
+import { type DiskReading, readDiskState } from "../inspection/disk-state.ts";
 import { inspectDirectory } from "../inspection/inspect-directory.ts";
 import { finishBackupContent } from "../kv/snapshot/backup-content.ts";
 import { KvRestorer } from "../kv/snapshot/kv-restorer.ts";
@@ -27,6 +29,7 @@ async function run([
   if (job === "check-backup") return await checkBackup(process.stdin);
   if (job === "check-app") return await checkApp(firstArg, secondArg);
   if (job === "archive") return await runArchiveJob(JSON.parse(firstArg) as ArchiveJob);
+  if (job === "read-disk") return await readDisk(firstArg, secondArg);
   if (job === "inspect" || job === "verify") {
     return await inspectOrVerifyData(firstArg, secondArg, job === "verify", Number(thirdArg));
   }
@@ -59,6 +62,17 @@ async function checkBackup(
   } catch (error) {
     if (error instanceof BackupError) return { code: error.code, message: error.message };
     throw error;
+  }
+}
+
+/** Reads a stopped node's disk for the dashboard. */
+async function readDisk(directory: string, scratchDirectory: string): Promise<DiskReading> {
+  // The other nodes are in a failover, and this one may be starting again.
+  setPriority(Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL));
+  try {
+    return await readDiskState(directory, scratchDirectory);
+  } finally {
+    rmSync(scratchDirectory, { recursive: true, force: true });
   }
 }
 

@@ -87,11 +87,14 @@ function membersChangedEvent(before: RaftView, after: RaftView): EventDraft {
 
 /**
  * Formats a configuration's members, such as `n1 n2 n3`. A joint configuration with a learner gives
- * `n1 n2 n3 to n1 n2 n4, non-voting n5`.
+ * `n1 n2 n3 to n1 n2 n4, learner n5`.
  */
 export function formatMembers({ voters, votersOutgoing, learners }: Configuration): string {
   const outgoingText = votersOutgoing.length === 0 ? "" : `${votersOutgoing.join(" ")} to `;
-  const learnersText = learners.length === 0 ? "" : `, non-voting ${learners.join(" ")}`;
+  const learnersText =
+    learners.length === 0
+      ? ""
+      : `, ${learners.length === 1 ? "learner" : "learners"} ${learners.join(" ")}`;
   return `${outgoingText}${voters.join(" ")}${learnersText}`;
 }
 

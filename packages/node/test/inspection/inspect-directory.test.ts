@@ -10,6 +10,7 @@ import { QuorateClient } from "@quorate/client/lib";
 import { eventually, GENEROUS_MS } from "@quorate/testkit/eventually";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
 import { startNode } from "../../src/embedding/index.ts";
+import { readDiskState } from "../../src/inspection/disk-state.ts";
 import { inspectDirectory } from "../../src/inspection/inspect-directory.ts";
 import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import { entriesOf, persist } from "../contracts/storage.ts";
@@ -163,6 +164,51 @@ test("data inspect: predicts which entries of a damaged log a restart will keep"
   const storage = await place.open(directory);
   assert.equal(storage.recovered.entries.length, 3);
   await storage.close();
+});
+
+/** What the dashboard reads. Fails if the directory has changed. */
+async function readDisk(t: TestContext, directory: string) {
+  const before = imageOf(directory);
+  const reading = await readDiskState(directory, temporaryFolder(t));
+  assert.deepEqual(imageOf(directory), before);
+  return reading;
+}
+
+test("the dashboard reads a crashed node's state, the intact part of a damaged log, or the problem", async (t) => {
+  const directory = await crashedFollower(t);
+  const hardState = { currentTerm: 2, votedFor: "n2", commitIndex: 3 };
+  assert.partialDeepStrictEqual(await readDisk(t, directory), {
+    state: { ...hardState, lastLogIndex: 5, logTail: [{ term: 2, count: 5 }], damage: null },
+  });
+  place.change(directory, "UPDATE log SET checksum = 1 WHERE idx = 4");
+  assert.partialDeepStrictEqual(await readDisk(t, directory), {
+    state: {
+      lastLogIndex: 3,
+      logTail: [{ term: 2, count: 3 }],
+      damage: "entry 4 does not match its checksum",
+    },
+  });
+  fs.writeFileSync(join(directory, "raft.db"), "something else".repeat(1000));
+  assert.match(JSON.stringify(await readDisk(t, directory)), /"problem":"raft\.db is damaged/u);
+  fs.rmSync(join(directory, "raft.db"));
+  assert.match(JSON.stringify(await readDisk(t, directory)), /holds no raft\.db/u);
+});
+
+test("the dashboard reads the terms of a whole log, and the contents of its last 1,000 entries", async (t) => {
+  const directory = place.bootstrapped(t);
+  const storage = await place.open(directory);
+  const hardState = { currentTerm: 3, votedFor: null, commitIndex: 0 };
+  const entries = [...entriesOf(1, 2, 1500), ...entriesOf(1501, 3, 1100)];
+  await persist(storage, { sequence: 1, hardState, entries });
+  await storage.close();
+  const reading = await readDisk(t, directory);
+  assert.ok("state" in reading);
+  const { logTail, entries: described } = reading.state;
+  assert.deepEqual(logTail, [
+    { term: 2, count: 1500 },
+    { term: 3, count: 1100 },
+  ]);
+  assert.deepEqual([described[0]?.index, described.length], [1601, 1000]);
 });
 
 test("data verify: reports damage if the node's state does not match the leader's hash", async (t) => {

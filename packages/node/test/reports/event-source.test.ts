@@ -78,10 +78,10 @@ test("events: a membership change reports its log index and any promoted learner
   scene.step({ configuration: joint, configurationIndex: 1060 });
   scene.step({ configuration: learning, configurationIndex: 1050 });
   assert.deepEqual(scene.texts(), [
-    "membersChanged: adopted the configuration in entry 1050: n1 n2 n3, non-voting n4",
+    "membersChanged: adopted the configuration in entry 1050: n1 n2 n3, learner n4",
     "membersChanged: adopted the configuration in entry 1060: n1 n2 n3 to n1 n2 n3 n4",
     "promoted: now counts n4 as a voter",
-    "membersChanged: reverted to the configuration in entry 1050: n1 n2 n3, non-voting n4",
+    "membersChanged: reverted to the configuration in entry 1050: n1 n2 n3, learner n4",
   ]);
 });
 

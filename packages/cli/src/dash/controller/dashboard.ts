@@ -39,6 +39,9 @@ import { type Task, INITIAL_UI, type UiState } from "../controls/ui-state.ts";
  */
 const TYPED_TEXT_MAX_LENGTH = 4_096;
 
+/** How long the status line reports that an action has succeeded. */
+const SUCCESS_SHOWN_MS = 30_000;
+
 /** The number of past cluster states kept for rewinding: about a quarter of an hour under load. */
 const REWIND_STATES_MAX = 1000;
 
@@ -52,6 +55,7 @@ export class Dashboard {
   readonly #listeners: Set<() => void> = new Set();
   #cluster: ClusterState;
   #ui: UiState;
+  #messageSinceMs = 0;
   /** The log entries, keys and key history fetched from the selected node for the current page. */
   #fetchedPageData: Lookups = NO_LOOKUPS;
   readonly tasks: TaskRunner;
@@ -107,7 +111,10 @@ export class Dashboard {
       this.#fetchedPageData = NO_LOOKUPS;
       this.player.clearAfterRebuild();
     }
-    if (this.#ui.message?.isOutdated?.(this.#cluster) === true) {
+    const { message } = this.#ui;
+    const isOldNews =
+      message?.severity === "good" && atMs - this.#messageSinceMs > SUCCESS_SHOWN_MS;
+    if (isOldNews || message?.isOutdated?.(this.#cluster) === true) {
       this.#ui = { ...this.#ui, message: null };
     }
     this.#ui = withSelectedNode(this.#ui, this.#cluster);
@@ -325,6 +332,7 @@ export class Dashboard {
   }
 
   #setUi(changes: Partial<UiState>): void {
+    if (changes.message !== undefined) this.#messageSinceMs = this.#options.nowMs();
     this.#ui = { ...this.#ui, ...changes };
     this.#notifyListeners();
   }

@@ -1,11 +1,13 @@
 import { type QuorateClient, RequestError } from "@quorate/client/lib";
 import { leaderStatus } from "../../cluster/health/node-health.ts";
 import { countUncachedEntries } from "../../dash-state/recent-entries.ts";
-import { entriesPerCell } from "../log-grid/logs.ts";
 import type { Dashboard } from "./dashboard.ts";
 
 const READ_INTERVAL_MS = 200;
 const RETRY_MS = 2000;
+
+/** With more entries than this in ten seconds, they are not worth fetching. */
+const RECENT_ENTRIES_MAX = 200;
 
 /**
  * Fetches the contents of the leader's new log entries. Sends no requests while the log does not
@@ -37,9 +39,8 @@ export class EntryReader {
     }
     const count = countUncachedEntries(entries, status);
     if (count === 0 || this.#nowMs() < this.#nextReadMs) return;
-    // Under heavy load, one cell of the log view stands for several entries. Their contents are not
-    // shown then, so do not fetch them.
-    if (entriesPerCell(this.#dashboard.model().view.logScale, 1) > 1) this.#pause(RETRY_MS);
+    const { recentEntryCount } = this.#dashboard.model().view.logScale;
+    if (recentEntryCount > RECENT_ENTRIES_MAX) this.#pause(RETRY_MS);
     else void this.#read(report.leader.address, count, status.lastLogIndex);
   }
 

@@ -14,8 +14,8 @@ import type { RewindBuffer, ClusterMoment } from "../../dash-state/moments.ts";
 import type { ViewAction } from "../controls/keymap.ts";
 import { prefixBytesOf, rowOfChange, rowOfKey } from "../controls/lookups.ts";
 import { HELP_SCROLL_MAX_ROWS } from "../screens/help.ts";
-import { contentsUnavailableReason } from "../screens/log-page.ts";
-import type { ScreenModel } from "../screens/model.ts";
+import { scrollEntries } from "../screens/entries-panel.ts";
+import { contentsUnavailableReason, type ScreenModel } from "../screens/model.ts";
 import { stepBy } from "../controls/playback.ts";
 import { TABS, type UiState } from "../controls/ui-state.ts";
 
@@ -187,11 +187,8 @@ function move(model: ScreenModel, steps: number): UiChange {
     case "events":
       return moveInEvents(model, steps);
     case "log":
-    case "node": {
-      const { firstLogIndex = 1, lastLogIndex = 0 } = model.selected?.status ?? {};
-      const index = (ui.scrollAnchor ?? lastLogIndex) + steps;
-      return { scrollAnchor: index >= lastLogIndex ? null : Math.max(firstLogIndex, index) };
-    }
+    case "node":
+      return { scrollAnchor: scrollEntries(model, steps) };
     default:
       return moveNodeSelection(model, steps);
   }

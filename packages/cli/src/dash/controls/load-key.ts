@@ -11,7 +11,7 @@ export function checkLoadAllowed({ ui, view, permissions }: ShortcutContext): st
   const reason = whyChangesDisabled(permissions);
   if (reason !== null) return reason;
   if (!permissions.hasLocalActions) {
-    return "the demo load runs only on a cluster started on this machine by quorate up";
+    return "the demo load needs a cluster from quorate up; quorate bench loads any other";
   }
   // Require a running local node: if all are down, another cluster may be listening on their ports.
   const isUp = view.rows.some(({ localNode }) => localNode?.state === "running");

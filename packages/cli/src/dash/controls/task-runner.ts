@@ -1,6 +1,7 @@
 import { RequestError } from "@quorate/client/lib";
 import { errorText } from "@quorate/wire/text";
 import { parseAssignment, runFault } from "./actions.ts";
+import { USER_SUBJECT } from "../../dash-state/event-feed.ts";
 import type { LocalActions } from "../../dash-state/local-actions.ts";
 import type { DashInput } from "../../dash-state/store.ts";
 import type { Fault, UiStore, StatusMessage, Task } from "./ui-state.ts";
@@ -84,8 +85,10 @@ export class TaskRunner {
     const { localActions } = this.#options;
     if (localActions === null) return;
     this.#showStatus({ severity: "info", text: `${PROGRESS_VERBS[fault.kind]} ${fault.nodeId} …` });
+    // The action is listed first, because its effects may be reported before it returns.
+    this.#addToFeed(`${DONE_VERBS[fault.kind]} ${fault.nodeId}`);
     const message = await runFault(fault, localActions);
-    if (message.severity === "good") this.#addToFeed(`${DONE_VERBS[fault.kind]} ${fault.nodeId}`);
+    if (message.severity !== "good") this.#addToFeed(message.text, "bad");
     this.#showStatus(message);
     await this.refreshLocalProcesses();
   }
@@ -96,14 +99,15 @@ export class TaskRunner {
   }: Extract<Task, { kind: "timeOut" }>): Promise<void> {
     const { expireElectionTimer } = this.#options;
     if (expireElectionTimer === undefined) return;
+    this.#addToFeed(`made ${nodeId} time out`);
     try {
       await expireElectionTimer(address);
-      this.#addToFeed(`made ${nodeId} time out`);
       this.#showStatus({ severity: "good", text: `made ${nodeId} time out` });
     } catch (error) {
       const why = errorText(error);
       const isUnreachable = error instanceof RequestError && error.code === "unreachable";
       const text = isUnreachable ? `${nodeId} does not reply yet; press o again` : why;
+      this.#addToFeed(`could not make ${nodeId} time out`, "warning");
       this.#showStatus({ severity: "warning", text });
     }
   }
@@ -128,8 +132,8 @@ export class TaskRunner {
     this.#showStatus(await runCommand(commandArgs, this.#options.endpoints?.()));
   }
 
-  #addToFeed(text: string): void {
-    this.#dispatch({ kind: "note", note: { subject: "you", severity: "info", text } });
+  #addToFeed(text: string, severity: StatusMessage["severity"] = "info"): void {
+    this.#dispatch({ kind: "note", note: { subject: USER_SUBJECT, severity, text } });
   }
 
   #showStatus(message: StatusMessage): void {

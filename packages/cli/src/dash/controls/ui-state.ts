@@ -24,7 +24,7 @@ export type Task =
 export interface StatusMessage {
   readonly severity: EventSeverity;
   readonly text: string;
-  /** The message is removed once this holds. Otherwise it stays until the next one. */
+  /** The message is removed once this holds. Otherwise only a success goes by itself. */
   readonly isOutdated?: (cluster: ClusterState) => boolean;
 }
 

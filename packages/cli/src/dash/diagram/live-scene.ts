@@ -53,6 +53,7 @@ const NOTE_BY_CONDITION: Partial<Readonly<Record<NodeCondition, string>>> = {
   staging: "catching up",
   retired: "not a member",
   starting: "starting",
+  waiting: "no data yet",
   silent: "no reply",
   lost: "unreachable",
   refused: "refused",

@@ -80,10 +80,10 @@ export function sceneEntry(stored: StoredEntry, entryAt: EntryLookup): SceneEntr
 function commandLabel(text: string, otherKeys: readonly string[]): string {
   const shared = COMMANDS_PATTERN.exec(text)?.groups;
   if (shared !== undefined) {
-    return `${truncate(shared["first"] ?? "", LABEL_MAX_COLUMNS)} +${Number(shared["count"]) - 1}`;
+    return `${withWholeName(shared["first"] ?? "")} +${Number(shared["count"]) - 1}`;
   }
   const { txn, count, verb, rest } = OPERATIONS_PATTERN.exec(text)?.groups ?? {};
-  if (rest === undefined) return truncate(text, LABEL_MAX_COLUMNS);
+  if (rest === undefined) return withWholeName(text);
   const first = count === undefined ? rest : rest.replace(/, (?:put|del|get|txn)\b.*/u, "");
   const [key = ""] = first.split("=", 1);
   const shortKey = distinctivePart(key, otherKeys.find((other) => other !== key) ?? key);
@@ -95,6 +95,12 @@ function commandLabel(text: string, otherKeys: readonly string[]): string {
       : truncate(shortKey + first.slice(key.length), LABEL_MAX_COLUMNS),
     ...(count === undefined ? [] : [`+${Number(count) - 1}`]),
   ].join(" ");
+}
+
+/** Shortens a text, but keeps the name of a state machine's command. A narrow grid cuts it further. */
+function withWholeName(text: string): string {
+  const name = /^apply [\w.$-]{1,24}/u.exec(text)?.[0] ?? "";
+  return truncate(text, Math.max(LABEL_MAX_COLUMNS, name.length + 1));
 }
 
 /** The key's end, from a slash on if there is one, unless it differs from `other` only before that. */

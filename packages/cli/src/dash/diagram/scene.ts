@@ -86,6 +86,18 @@ export interface NodeInternals {
    */
   readonly electionTimer: { readonly leftMs: number; readonly longestMs: number } | null;
   readonly tally: Tally | null;
+  /** For the node's own page. Absent without a trace. */
+  readonly traced?: TracedState | undefined;
+}
+
+/** The rest of the state in Figure 2 of the paper. A node that is down keeps its last values. */
+export interface TracedState {
+  readonly role: NodeStatus["role"];
+  readonly votedFor: NodeId | null;
+  readonly lastApplied: number;
+  readonly peers: readonly { id: NodeId; nextIndex: number; matchIndex: number }[];
+  /** The indexes with which its trace last began, as after a restart. Null if that is long ago. */
+  readonly start: { readonly lastIndex: number; readonly commitIndex: number } | null;
 }
 
 export interface QuorumCount {

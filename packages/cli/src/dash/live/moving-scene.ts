@@ -1,7 +1,7 @@
 import type { Configuration, NodeId } from "@quorate/wire";
 import { isMember, type Membership, membershipIn } from "../../playback/membership.ts";
 import { sceneSides } from "../diagram/live-scene.ts";
-import type { Scene, SceneNode, SceneSide, NodeInternals } from "../diagram/scene.ts";
+import type { Scene, SceneNode, SceneSide, NodeInternals, TracedState } from "../diagram/scene.ts";
 import { sceneLog } from "./entries.ts";
 import { clientMessages, messagesInFlight } from "./messages.ts";
 import type { ObservedNode } from "./observed-facts.ts";
@@ -157,7 +157,7 @@ function nodeInternals(
   const log = sceneLog(logTail, commitIndex ?? 0, context).filter(
     ({ index }) => index <= lastIndex,
   );
-  const durableState = { log, snapshot: logTail.snapshot };
+  const durableState = { log, snapshot: logTail.snapshot, traced: tracedState(id, context) };
   if (unavailableReason !== null) return { ...durableState, electionTimer: null, tally: null };
   if (state === undefined) return { ...durableState, electionTimer: timer, tally: null };
   const tally = tallyOf(state, context);
@@ -165,4 +165,19 @@ function nodeInternals(
   const followers = state.detail?.peers.filter(({ isDeparting }) => !isDeparting);
   const nextIndex = new Map(followers?.map((peer) => [peer.id, peer.nextIndex]));
   return { ...durableState, electionTimer: null, tally, nextIndex };
+}
+
+function tracedState(id: NodeId, context: LiveContext): TracedState | undefined {
+  const { after, detail } = context.latestEventByNode.get(id) ?? {};
+  if (after === undefined || detail === undefined) return undefined;
+  const start = context.events.findLast(
+    ({ nodeId, fact }) => nodeId === id && fact.kind === "start",
+  );
+  return {
+    role: after.role,
+    votedFor: after.votedFor,
+    lastApplied: Math.min(detail.lastApplied, after.commitIndex),
+    peers: detail.peers.filter(({ isDeparting }) => !isDeparting),
+    start: start?.after ?? null,
+  };
 }

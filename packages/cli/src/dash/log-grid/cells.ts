@@ -21,7 +21,7 @@ export interface Cell {
  * The label of each kind of entry. A `bare` entry has no label, for example because its content is
  * unknown. Its cell shows only the term.
  */
-const KIND_LABELS = {
+export const KIND_LABELS = {
   joint: "C_old,new",
   new: "C_new",
   members: "config",

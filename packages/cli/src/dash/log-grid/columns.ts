@@ -37,8 +37,8 @@ interface Style {
  * The width needed after the last column, for its right border and for the symbol that marks a
  * follower's nextIndex.
  */
-export const TRAILING_WIDTH = 2;
-export const ELLIPSIS_COLUMN_WIDTH = 2;
+const TRAILING_WIDTH = 2;
+const ELLIPSIS_COLUMN_WIDTH = 2;
 const SNAPSHOT_LABEL_WIDTH = "snapshot".length;
 
 /** A grid narrower than this has no room to label a snapshot. */
@@ -46,26 +46,6 @@ const TEXT_LABELS_MIN_WIDTH = 24;
 
 export function gridWidth(columns: readonly Column[]): number {
   return columns.reduce((sum, { width }) => sum + width + 1, TRAILING_WIDTH);
-}
-
-/**
- * Columns for the newest entries up to `lastIndex`. Each cell covers `step` entries, and shows the
- * term of the last of them.
- */
-export function latestColumns(
-  logs: readonly GridLog[],
-  { lastIndex, step }: { readonly lastIndex: number; readonly step: number },
-  width: number,
-): Column[] {
-  const columns: Column[] = [];
-  let spareWidth = width - TRAILING_WIDTH;
-  for (let to = Math.ceil(lastIndex / step) * step; to > 0; to -= step) {
-    const column = columnAt(logs, to - step + 1, to, { detail: "terms", isPadded: false });
-    spareWidth -= column.width + 1;
-    if (spareWidth < (column.from > 1 ? ELLIPSIS_COLUMN_WIDTH : 0)) break;
-    columns.unshift(column);
-  }
-  return withEllipsisColumns(logs, columns);
 }
 
 /**
@@ -176,7 +156,7 @@ function rankIndexes(logs: readonly GridLog[], width: number): number[] {
   const storedIndexes = [...new Set(indexesNearEnds)].filter((index) =>
     logs.some((log) => index > log.snapshotIndex && log.entryAt(index) !== null),
   );
-  const indexesMatching = (matches: typeof isConflict): number[] =>
+  const indexesMatching = (matches: (log: GridLog, entry: SceneEntry) => boolean): number[] =>
     storedIndexes.filter((index) =>
       logs.some((log) => {
         const entry = log.entryAt(index);
@@ -228,10 +208,7 @@ function widthWithEllipses(columns: readonly Column[]): number {
 }
 
 /** Sorts the columns, and adds a "…" column for each run of indexes that is left out. */
-export function withEllipsisColumns(
-  logs: readonly GridLog[],
-  columns: readonly Column[],
-): Column[] {
+function withEllipsisColumns(logs: readonly GridLog[], columns: readonly Column[]): Column[] {
   return columns
     .toSorted((a, b) => a.from - b.from)
     .flatMap((column, at, sorted) => {
@@ -240,7 +217,7 @@ export function withEllipsisColumns(
     });
 }
 
-export function ellipsisColumn(logs: readonly GridLog[], from: number, to: number): Column {
+function ellipsisColumn(logs: readonly GridLog[], from: number, to: number): Column {
   const cells = logs.map(({ lastIndex, snapshotIndex }) =>
     lastIndex < from || Math.min(to, lastIndex) <= snapshotIndex ? null : OMITTED_ENTRIES_CELL,
   );

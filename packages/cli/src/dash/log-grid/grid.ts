@@ -150,7 +150,10 @@ function drawCommitAndNextIndexMarks(
     ({ from, to }) => from <= lastIndex && Math.min(to, lastIndex) <= commitIndex,
   );
   const commitX = lastCommittedColumn === undefined ? first.x : rightBorder(lastCommittedColumn);
-  if (lastIndex > 0 && commitIndex <= last.to) {
+  const isInsideFold = columns.some(
+    ({ from, to }) => from <= commitIndex && commitIndex < Math.min(to, lastIndex),
+  );
+  if (lastIndex > 0 && commitIndex <= last.to && !isInsideFold) {
     canvas.write({ x: commitX, y }, "┃", log.isStale ? "dim" : "leader");
     legendSymbols.push("commit");
   }

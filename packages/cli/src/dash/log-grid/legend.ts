@@ -16,6 +16,7 @@ const LEGEND_ENTRIES = [
   ["timer", "━━", "good", "election timer", "election timer"],
   ["snapshot", "░", "dim", "replaced by a snapshot", "snapshot"],
   ["unknown", "?", "dim", "term not reported", "unknown"],
+  ["counted", "×9", "dim", "that many entries", "folded"],
   ["folded", "…", "dim", "more entries", "more"],
   ["bookkeeping", "grey:", "dim", "bookkeeping", "bookkeeping"],
 ] as const;

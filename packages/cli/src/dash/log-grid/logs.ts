@@ -5,8 +5,9 @@
  * the leader and the first index of each term. An entry of the kind "bare" is drawn as just its
  * term.
  */
-import type { NodeStatus, Term } from "@quorate/wire";
+import type { DescribedEntry, EntryId, Term } from "@quorate/wire";
 import { reportedTermAt } from "../../cluster/health/node-health.ts";
+import { type KnownLog, knownLogOf } from "../../dash-state/known-log.ts";
 import type { LogScale, NodeRow } from "../../dash-state/select.ts";
 import { sceneEntry } from "../diagram/scene-entry.ts";
 import { isAvailable, leadersIn } from "../diagram/scene-facts.ts";
@@ -27,10 +28,12 @@ export interface GridLog {
   /** The node is unavailable, and this is its last known log. */
   readonly isStale: boolean;
   readonly entryAt: (index: number) => SceneEntry | null;
+  /** Null if it has no such entry, or the term is unknown. */
+  readonly termAt: (index: number) => Term | null;
   readonly leader: LeaderLog | null;
 }
 
-interface LeaderLog {
+export interface LeaderLog {
   readonly term: Term;
   readonly lastIndex: number;
   /**
@@ -48,7 +51,7 @@ interface LeaderLog {
  * before the leader's term, and the leader has a different entry, or no entry, at that index.
  * Without one of Raft's safety rules, both may also have committed different entries there.
  */
-export function isConflict({ leader, commitIndex }: GridLog, { index, term }: SceneEntry): boolean {
+export function isConflict({ leader, commitIndex }: GridLog, { index, term }: EntryId): boolean {
   if (leader === null || (term >= leader.term && index > commitIndex)) return false;
   // The leader may be stale, so a committed entry counts as a conflict only if the leader has also
   // committed that index.
@@ -81,6 +84,7 @@ export function logsFromScene(scene: Scene): GridLog[] {
           : (followedLeader?.internals?.nextIndex?.get(node.id) ?? null),
       isStale: !isAvailable(node),
       entryAt: (index) => entryIn(node, index),
+      termAt: (index) => entryIn(node, index)?.term ?? null,
       leader,
     };
   });
@@ -104,31 +108,44 @@ export function logsFromStatuses(rows: readonly NodeRow[], scale: LogScale): Gri
           lastIndex: currentLeader.lastLogIndex,
           termAt: (index: number) => entryTermAt(currentLeader, index, scale),
         };
-  return rows.map(({ status, progress, isStale }) => ({
-    lastIndex: status?.lastLogIndex ?? 0,
-    commitIndex: status?.commitIndex ?? 0,
-    snapshotIndex: Math.max(0, (status?.firstLogIndex ?? 0) - 1),
-    snapshotTerm: null,
-    nextIndex: progress?.nextIndex ?? null,
-    isStale,
-    entryAt: (index) => (status === null ? null : reportedEntry(status, index, scale)),
-    leader,
-  }));
+  return rows.map((row) => {
+    const log = knownLogOf(row);
+    const termAt = (index: number) => (log === null ? null : entryTermAt(log, index, scale));
+    const entryAt = (index: number): SceneEntry | null => {
+      const term = termAt(index);
+      if (term === null) return null;
+      const isCommitted = index <= (log?.commitIndex ?? 0);
+      const isApplied = index <= (row.status?.lastApplied ?? 0);
+      return sceneEntry({ index, term, isCommitted, isApplied }, (at, inTerm) =>
+        contentsOf({ index: at, term: inTerm }, scale),
+      );
+    };
+    return {
+      lastIndex: log?.lastLogIndex ?? 0,
+      commitIndex: log?.commitIndex ?? 0,
+      snapshotIndex: Math.max(0, (log?.firstLogIndex ?? 0) - 1),
+      snapshotTerm: null,
+      nextIndex: row.progress?.nextIndex ?? null,
+      isStale: row.isStale,
+      entryAt,
+      termAt,
+      leader,
+    };
+  });
 }
 
-function reportedEntry(status: NodeStatus, index: number, scale: LogScale): SceneEntry | null {
-  const term = entryTermAt(status, index, scale);
-  if (term === null) return null;
-  const [isCommitted, isApplied] = [index <= status.commitIndex, index <= status.lastApplied];
-  return sceneEntry({ index, term, isCommitted, isApplied }, (at, inTerm) => {
-    const entry = scale.entries.get(at);
-    return entry?.term === inTerm ? entry : undefined;
-  });
+/** What an entry holds, if it was fetched from the leader or read from a disk (Raft §5.3). */
+export function contentsOf(
+  { index, term }: EntryId,
+  { entries, entriesOnDisks }: LogScale,
+): DescribedEntry | undefined {
+  const read = entriesOnDisks.map((onDisk) => onDisk[index - (onDisk[0]?.index ?? 0)]);
+  return [entries.get(index), ...read].find((entry) => entry?.term === term);
 }
 
 /** The term of a node's entry at `index`; null if it has no such entry or the term is unknown. */
 export function entryTermAt(
-  status: NodeStatus,
+  status: KnownLog,
   index: number,
   { termStarts }: LogScale,
 ): Term | null {
@@ -140,18 +157,4 @@ export function entryTermAt(
   return index > status.commitIndex
     ? null
     : (termStarts.findLast((known) => known.index <= index)?.term ?? null);
-}
-
-/** With more entries than this in ten seconds, individual entries scroll by too fast to read. */
-const READABLE_RECENT_ENTRIES_MAX = 200;
-
-/**
- * How many entries each cell covers. Normally one; under load, enough for a grid of this width to
- * span about ten seconds.
- */
-export function entriesPerCell({ recentEntryCount }: LogScale, width: number): number {
-  if (recentEntryCount <= READABLE_RECENT_ENTRIES_MAX) return 1;
-  const minPerCell = Math.max(2, recentEntryCount / Math.max(1, width / 2));
-  const powerOfTen = 10 ** Math.floor(Math.log10(minPerCell));
-  return powerOfTen * ([1, 2, 5].find((factor) => factor * powerOfTen >= minPerCell) ?? 10);
 }

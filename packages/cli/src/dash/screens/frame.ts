@@ -1,5 +1,7 @@
 import { counted } from "@quorate/wire/text";
 import { otherNodesFlag } from "../../cluster/health/missing-nodes.ts";
+import { isUninitialized } from "../../cluster/reports/cluster-wording.ts";
+import type { ClusterView } from "../../dash-state/select.ts";
 import { effectOfPartition } from "../controls/cluster-actions.ts";
 import { compactCount, paintedWidthOf, printable, timeOfDay, truncate } from "../text/format.ts";
 import type { NodeLink } from "../../dash-state/node-link.ts";
@@ -173,7 +175,8 @@ function summaryLines(model: ScreenModel, size: ScreenSize, paint: Paint): reado
   if (ui.mode === "slow") return [""];
   const scene = shownScene(model);
   if (scene !== null) return [sceneSummary(scene, size.columns, paint)];
-  const { reasons, quorum } = view.report;
+  const { quorum } = view.report;
+  const reasons = isUninitialized(view.report) ? [initHint(view)] : view.report.reasons;
   const isHealthKnown = view.health !== "connecting";
   if (isHealthKnown && reasons.length > 0) {
     const text = truncate(` ${printable(rewriteCommands(reasons.join("; ")))}`, size.columns);
@@ -186,6 +189,11 @@ function summaryLines(model: ScreenModel, size: ScreenSize, paint: Paint): reado
   const commitIndex = Math.max(leader.commitIndex, feedCommitIndex(model));
   const text = ` quorum: ${votesText(quorum)} · committed up to entry ${commitIndex} · ${keys}`;
   return [paint.tone("dim", truncate(text, size.columns))];
+}
+
+function initHint({ rows }: ClusterView): string {
+  const address = rows.find(({ condition }) => condition === "waiting")?.address;
+  return `There is no cluster yet. Create it: quorate init --endpoints ${address}`;
 }
 
 function votesText(votes: number): string {

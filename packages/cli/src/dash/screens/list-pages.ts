@@ -11,8 +11,7 @@ import { eventLines } from "../widgets/event-lines.ts";
 import { tableLines, noteLine, panel } from "../widgets/layout.ts";
 import { leaderTimeline } from "../widgets/leader-band.ts";
 import type { Paint } from "../text/paint.ts";
-import { contentsUnavailableReason } from "./log-page.ts";
-import type { ScreenModel, ScreenSize } from "./model.ts";
+import { contentsUnavailableReason, type ScreenModel, type ScreenSize } from "./model.ts";
 
 /** All events. Once scrolled, the page keeps its position as new events arrive. */
 export function eventsPage(

@@ -1,12 +1,10 @@
-import type { DescribedEntry } from "@quorate/wire";
-import { FRAME_ROWS, tableLines, noteLine, panel } from "../widgets/layout.ts";
+import { FRAME_ROWS, tableLines, panel } from "../widgets/layout.ts";
 import { logPanel } from "../widgets/log-panel.ts";
-import { entryTermAt } from "../log-grid/logs.ts";
 import type { Paint } from "../text/paint.ts";
 import { type ScreenModel, type ScreenSize, visibleRows } from "./model.ts";
 import { timeOfDay } from "../text/format.ts";
 import { type NodeRow, selectView } from "../../dash-state/select.ts";
-import { isBookkeeping } from "../../dash-state/recent-entries.ts";
+import { entriesPanel } from "./entries-panel.ts";
 import { eventLines } from "../widgets/event-lines.ts";
 
 /**
@@ -15,13 +13,13 @@ import { eventLines } from "../widgets/event-lines.ts";
  */
 const RESERVED_ROWS = 9;
 
-const LOADING = "loading …";
-
 const COMPARED_FIELDS: Readonly<
   Record<string, (row: NodeRow) => string | number | null | undefined>
 > = {
   ROLE: ({ condition }) =>
-    condition.replaceAll(/[A-Z]/gu, (capital) => ` ${capital.toLowerCase()}`),
+    condition
+      .replace("staging", "learner")
+      .replaceAll(/[A-Z]/gu, (capital) => ` ${capital.toLowerCase()}`),
   TERM: ({ status }) => status?.currentTerm,
   COMMIT: ({ status }) => status?.commitIndex,
   "LOG ENDS AT": ({ status }) =>
@@ -47,78 +45,6 @@ export function logPage(model: ScreenModel, { columns, rows }: ScreenSize, paint
     paint,
   );
   return [...logs, ...entriesPanel(model, { columns, rows: rows - logs.length }, paint)];
-}
-
-/** Why the selected node's keys or entries cannot be shown, or null if they can. */
-export function contentsUnavailableReason({
-  lookups,
-  selected,
-  permissions,
-  ui,
-}: ScreenModel): string | null {
-  if (permissions.isReplay === true) return "a recording contains no keys or values";
-  if (ui.frozenMoment !== null && (ui.page === "keys" || ui.page === "history")) {
-    return "keys are only shown live; press L to return to the present";
-  }
-  if (lookups.nodeId !== selected?.id) return LOADING;
-  if (ui.page === "history") {
-    return lookups.problem ?? (lookups.history?.key === ui.selectedKey ? null : LOADING);
-  }
-  const contents = ui.page === "keys" ? lookups.keys : lookups.entries;
-  return lookups.problem ?? (contents === null ? LOADING : null);
-}
-
-/** The entries of the selected node, the newest at the bottom. */
-export function entriesPanel(
-  model: ScreenModel,
-  size: ScreenSize,
-  paint: Paint,
-): readonly string[] {
-  const title = `Entries of ${model.selected?.id ?? "-"}`;
-  return panel({ title, caption: "↑↓ scroll, Tab next node" }, size, paint, (inner) =>
-    entryLines(model, inner, paint),
-  );
-}
-
-function entryLines(model: ScreenModel, { columns, rows }: ScreenSize, paint: Paint): string[] {
-  const { selected, lookups, view, ui } = model;
-  const emptyReason = contentsUnavailableReason(model);
-  const status = selected?.status ?? null;
-  if (emptyReason !== null || status === null) {
-    return [noteLine(emptyReason ?? "no status received", columns)];
-  }
-  const nodesWithEntry = ({ index, term }: DescribedEntry): string =>
-    view.rows
-      .filter(
-        (row) => row.status !== null && entryTermAt(row.status, index, view.logScale) === term,
-      )
-      .map(({ id }) => id)
-      .join(" ");
-  // Entries are always fetched from the live node. If the screen shows a past moment, keep only the
-  // entries that were in the node's log then, going by index and term.
-  const entries = (lookups.entries ?? [])
-    .filter(
-      ({ index, term }) =>
-        ui.frozenMoment === null || entryTermAt(status, index, view.logScale) === term,
-    )
-    .slice(-Math.max(1, rows - 1));
-  const lines = entries.map((entry) => [
-    entry.index,
-    entry.term,
-    entry.index <= status.commitIndex ? "yes" : "no",
-    nodesWithEntry(entry),
-    entry.text,
-  ]);
-  const table = tableLines(
-    [["INDEX", "TERM", "COMMITTED", "NODES", "CONTENTS"], ...lines],
-    columns,
-    paint,
-    { keyColumn: 4 },
-  );
-  return table.map((line, row) => {
-    const entry = entries[row - 1];
-    return entry !== undefined && isBookkeeping(entry) ? paint.tone("dim", line) : line;
-  });
 }
 
 /**

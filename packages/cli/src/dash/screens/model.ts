@@ -47,3 +47,24 @@ export function visibleRows(model: ScreenModel, maxRows: number): readonly NodeR
   );
   return [...(leader === undefined ? [] : [leader]), ...nonLeaders.slice(start, start + available)];
 }
+
+const LOADING = "loading …";
+
+/** Why the selected node's keys or entries cannot be shown, or null if they can. */
+export function contentsUnavailableReason({
+  lookups,
+  selected,
+  permissions,
+  ui,
+}: ScreenModel): string | null {
+  if (permissions.isReplay === true) return "a recording contains no keys or values";
+  if (ui.frozenMoment !== null && (ui.page === "keys" || ui.page === "history")) {
+    return "keys are only shown live; press L to return to the present";
+  }
+  if (lookups.nodeId !== selected?.id) return LOADING;
+  if (ui.page === "history") {
+    return lookups.problem ?? (lookups.history?.key === ui.selectedKey ? null : LOADING);
+  }
+  const contents = ui.page === "keys" ? lookups.keys : lookups.entries;
+  return lookups.problem ?? (contents === null ? LOADING : null);
+}

@@ -1,19 +1,19 @@
-import { describeFault, type NodeStatus } from "@quorate/wire";
-import { compactBytes, compactLatency, compactDuration } from "../text/format.ts";
-import type { ClusterView } from "../../dash-state/select.ts";
-import { FRAME_ROWS, tableLines, noteLine, panel } from "../widgets/layout.ts";
-import { formatNodeCondition } from "../widgets/node-table.ts";
+import { describeFault, type NodeStatus, type PeerStatus } from "@quorate/wire";
+import { diskStateOf } from "../../dash-state/known-log.ts";
+import type { ClusterView, NodeRow } from "../../dash-state/select.ts";
+import { compactBytes, compactLatency, compactDuration, printable } from "../text/format.ts";
 import type { Paint } from "../text/paint.ts";
-import { entriesPanel } from "./log-page.ts";
+import { wrapWords } from "../text/sentences.ts";
+import { FRAME_ROWS, noteLine, panel } from "../widgets/layout.ts";
+import { formatNodeCondition } from "../widgets/node-table.ts";
+import { type RaftState, raftStateLines, type Restart } from "../widgets/raft-state.ts";
+import { entriesPanel } from "./entries-panel.ts";
 import type { ScreenModel, ScreenSize } from "./model.ts";
 
-const LOG_PANEL_MIN_ROWS = FRAME_ROWS + 2;
-const LABEL_COLUMNS = 10;
+const ENTRIES_PANEL_MIN_ROWS = FRAME_ROWS + 2;
+const LABEL_COLUMNS = 9;
 
-/**
- * Renders the dashboard's page for the selected node: its role history, disk, process, peers and
- * log entries.
- */
+/** Renders the dashboard's page for the selected node: its Raft state, its process and its entries. */
 export function nodePage(
   model: ScreenModel,
   { columns, rows }: ScreenSize,
@@ -21,79 +21,99 @@ export function nodePage(
 ): readonly string[] {
   const { selected, view } = model;
   if (selected === null) return [];
-  const { id, status, isStale } = selected;
-  const heading = {
-    title: `${id}  ${formatNodeCondition(selected, true)}${isStale ? ", last known state" : ""}`,
-    caption: "Esc back",
-  };
-  if (status === null) {
-    return panel(heading, { columns, rows }, paint, (contentSize) => [
-      noteLine(selected.unavailabilityNote ?? "no status received", contentSize.columns),
-    ]);
+  const heading = { title: titleOf(selected), caption: "Esc back" };
+  if (selected.condition === "waiting") {
+    const text = printable(model.rewriteCommands(selected.unavailabilityNote ?? ""));
+    return panel(heading, { columns, rows }, paint, (inner) =>
+      wrapWords([text], { ...inner, columns: inner.columns - 2 }).map((line) => ` ${line}`),
+    );
   }
-  const details = [
-    ...detailLines(status, view),
-    ...(selected.unavailabilityNote === null ? [] : [`contact ${selected.unavailabilityNote}`]),
-  ]
-    .map((text) => noteLine(` ${text}`, columns - 2))
+  const state = raftStateLines(raftStateOf(selected, view), columns - 2, paint);
+  const details = detailLines(selected)
+    .map((text) => noteLine(text, columns - 2))
     .map((line) => paint.tone("dim", line.slice(0, LABEL_COLUMNS)) + line.slice(LABEL_COLUMNS));
-  const peerTableLines = tableLines(peerRows(status), columns - 2, paint);
-  const spareRows = rows - FRAME_ROWS - details.length - peerTableLines.length - LOG_PANEL_MIN_ROWS;
-  // If the page does not fit, hide the node's details while the user scrolls the entries.
-  const lines = [
-    ...(spareRows < 0 && model.ui.scrollAnchor !== null ? [] : details),
-    ...(spareRows > 2 ? [""] : []),
-    ...peerTableLines,
-  ];
-  const topPanelRows = Math.min(rows, lines.length + FRAME_ROWS);
+  const lines = [...state, ...details];
+  // If the page does not fit, the entries get their room while the user scrolls them.
+  const reservedRows = model.ui.scrollAnchor === null ? 0 : ENTRIES_PANEL_MIN_ROWS;
+  const topPanelRows = Math.min(rows - reservedRows, lines.length + FRAME_ROWS);
   return [
     ...panel(heading, { columns, rows: topPanelRows }, paint, () => lines),
     ...entriesPanel(model, { columns, rows: rows - topPanelRows }, paint),
   ];
 }
 
-/**
- * The lines about the node's roles, log, disk and process, plus one line for each fault that was
- * injected into the node.
- */
-function detailLines(status: NodeStatus, { timeline, nowMs }: ClusterView): string[] {
-  const periods = timeline.rolePeriods.filter(({ id }) => id === status.nodeId);
-  const roles = periods.map(
-    ({ role, term, atMs }, periodIndex) =>
-      `${role === "preCandidate" ? "pre-candidate" : role}${term === null ? "" : ` T${term}`} ${compactDuration((periods[periodIndex + 1]?.atMs ?? nowMs) - atMs)}`,
+function titleOf(row: NodeRow): string {
+  const isLastSeen = row.isStale && row.status !== null && diskStateOf(row) === null;
+  return `${row.id}  ${formatNodeCondition(row, true)}${isLastSeen ? ", as last seen" : ""}`;
+}
+
+function raftStateOf(row: NodeRow, view: ClusterView): RaftState {
+  const { status, isStale, condition, localNode } = row;
+  if (!isStale) {
+    return {
+      process: "running",
+      persistent: status,
+      volatile: status,
+      restart: restartOf(row, view),
+    };
+  }
+  const disk = diskStateOf(row);
+  const lastSeen = localNode?.dataLost === true ? null : status;
+  return {
+    process: condition === "down" ? "down" : "silent",
+    persistent: disk === null ? lastSeen : { ...disk, savedCommitIndex: disk.commitIndex },
+    volatile: status,
+    restart: null,
+  };
+}
+
+/** From the event with which the process began. Null if that is gone, or its disk was empty. */
+function restartOf({ status }: NodeRow, { feed }: ClusterView): Restart | null {
+  const started = feed.findLast(
+    ({ kind, event }) => kind === "started" && event?.details["bootId"] === status?.bootId,
   );
+  const { lastLogIndex, commitIndex, snapshotIndex } = started?.event?.details ?? {};
+  if (typeof lastLogIndex !== "number" || lastLogIndex === 0) return null;
+  return typeof commitIndex === "number" && typeof snapshotIndex === "number"
+    ? { lastLogIndex, commitIndex, snapshotIndex }
+    : null;
+}
+
+/** The lines about a node's disk, process and peers, and one for each fault injected into it. */
+function detailLines({ status, isStale, unavailabilityNote }: NodeRow): string[] {
+  if (isStale || status === null) {
+    return unavailabilityNote === null ? [] : [`contact ${unavailabilityNote}`];
+  }
   const snapshot =
-    status.snapshotIndex === 0
-      ? "no snapshot"
-      : `snapshot at ${status.snapshotIndex} (${compactBytes(status.snapshotBytes)})`;
+    status.snapshotIndex === 0 ? "no snapshot" : `snapshot ${compactBytes(status.snapshotBytes)}`;
   return [
-    `roles   ${roles.toReversed().join(" ← ")}`,
-    `log     ${status.firstLogIndex}–${status.lastLogIndex} · stored ${status.durableIndex} · committed ${status.commitIndex} · applied ${status.lastApplied} · voted for ${status.votedFor ?? "nobody"}`,
     `disk    ${status.storageState} · ${compactBytes(status.storageBytes)} · sync p99 ${compactLatency(status.persistP99Ms)} ms · ${snapshot} · ${status.dataDirectory}`,
     `process pid ${status.pid} · up ${compactDuration(status.uptimeMs)} · ${compactBytes(status.residentBytes)} · v${status.softwareVersion} · ${status.address}`,
+    ...peerLines(status),
     ...(status.aimedFaults ?? []).map((fault) => `fault   ${describeFault(fault)}`),
   ];
 }
 
-function peerRows({ peers }: NodeStatus): (string | number | null)[][] {
-  const rows = peers.map((peer) => {
-    const { id, matchIndex, nextIndex, inFlightEntries, snapshotOffset, snapshotBytes } = peer;
-    const snapshotPercent =
-      snapshotBytes === null
-        ? ""
-        : ` ${Math.floor((100 * (snapshotOffset ?? 0)) / snapshotBytes)} %`;
-    const state =
-      peer.refusal ??
-      (peer.connected ? (peer.replication ?? "connected") + snapshotPercent : "disconnected");
-    return [
-      id,
-      matchIndex,
-      nextIndex,
-      inFlightEntries,
-      compactLatency(peer.roundTripMs),
-      peer.lastContactMs,
-      state,
-    ];
-  });
-  return [["PEER", "MATCH", "NEXT", "INFLIGHT", "RTT ms", "CONTACT ms", "STATE"], ...rows];
+/** One line for the peers that are well, and one for each other peer. */
+function peerLines({ peers }: NodeStatus): string[] {
+  const roundTrips = peers
+    .filter((peer) => troubleOf(peer) === null)
+    .map(({ id, roundTripMs }) => `${id} ${compactLatency(roundTripMs)} ms`);
+  const byTrouble = Map.groupBy(peers, troubleOf);
+  return [
+    ...(roundTrips.length === 0 ? [] : [`peers   ${roundTrips.join(" · ")}`]),
+    ...[...byTrouble].flatMap(([trouble, group]) =>
+      trouble === null ? [] : `peers   ${group.map(({ id }) => id).join(" ")}: ${trouble}`,
+    ),
+  ];
+}
+
+function troubleOf(peer: PeerStatus): string | null {
+  const { refusal, connected, replication, snapshotOffset, snapshotBytes } = peer;
+  if (refusal !== null) return refusal;
+  if (!connected) return "disconnected";
+  if (snapshotBytes !== null) {
+    return `snapshot ${Math.floor((100 * (snapshotOffset ?? 0)) / snapshotBytes)} %`;
+  }
+  return replication === "replicate" ? null : replication;
 }

@@ -10,8 +10,12 @@ import { EpisodeStore } from "../../playback/episode-store.ts";
 import { isTransition, type NodeRecord, type Traces } from "../../playback/trace-event.ts";
 import { buildWriteEpisode } from "../../playback/write-episode.ts";
 import { pickRecentWrite } from "../../playback/write-events.ts";
+import { printable, truncate } from "../text/format.ts";
 import type { LinkState, NodeLink } from "../../dash-state/node-link.ts";
 import { ClusterTraces } from "../../playback/cluster-traces.ts";
+
+/** The longest text of a command in a step's sentence. */
+const COMMAND_MAX_COLUMNS = 60;
 
 /** Time for a new leader's first entry to be committed and acknowledged by every follower. */
 const ELECTION_SETTLE_MS = 200;
@@ -175,7 +179,15 @@ export class LiveEpisodes implements EpisodeSource {
     const episodeIn = (traces: Traces): Episode | null => {
       const write = pickRecentWrite(traces.records, isPast ? atMs : Infinity);
       if (write === null) return null;
-      const episode = { ...buildWriteEpisode(traces, write), atMs: Math.min(write.atMs, atMs) };
+      const entry = this.#options.cluster().entries.get(write.index);
+      const text =
+        entry?.term === write.term
+          ? truncate(printable(entry.text), COMMAND_MAX_COLUMNS)
+          : undefined;
+      const episode = {
+        ...buildWriteEpisode(traces, write, text),
+        atMs: Math.min(write.atMs, atMs),
+      };
       return this.#store.outages.withUnavailableNodes(episode);
     };
     const latestTraces = await this.#fetch(LATEST_PAGES);

@@ -1,3 +1,4 @@
+import type { NodeId } from "@quorate/wire";
 import { bindingOf } from "../controls/keymap.ts";
 import {
   advance,
@@ -8,17 +9,22 @@ import {
   startPlayback,
   stepBy,
 } from "../controls/playback.ts";
+import type { Scene } from "../diagram/scene.ts";
 import type { ScreenSize } from "../screens/model.ts";
 import type { Paint } from "../text/paint.ts";
 import { wrapWords } from "../text/sentences.ts";
 import { sceneHeader } from "../widgets/scene-header.ts";
 import { captionLines } from "./caption.ts";
-import type { Film } from "./film.ts";
+import type { Film, FilmStep } from "./film.ts";
+import { nextNodeId, storyNodePage } from "./node-page.ts";
 import { Page } from "./page.ts";
 import { stepLines } from "./step-lines.ts";
 
 /** On a smaller terminal, the nodes and a caption do not fit. */
 export const STORY_MIN_SCREEN_SIZE: ScreenSize = { columns: 60, rows: 20 };
+
+/** The scene at the end of each step, in which a node's page looks for its last crash. */
+const LAST_SCENES = new WeakMap<FilmStep, Scene>();
 
 export interface Pace {
   /** Pauses before each new caption. */
@@ -42,6 +48,8 @@ interface PlayerOptions extends Pace {
 export class StoryPlayer extends Page<"finished" | "left"> {
   readonly #options: PlayerOptions;
   #playback: Playback<Film>;
+  /** The node whose page replaces the picture. */
+  #openNodeId: NodeId | null = null;
 
   constructor(film: Film, options: PlayerOptions) {
     super();
@@ -68,6 +76,11 @@ export class StoryPlayer extends Page<"finished" | "left"> {
   }
 
   protected pressKey(name: string): void {
+    if (name === "tab") return this.#openNextNode();
+    if (name === "escape" && this.#openNodeId !== null) {
+      this.#openNodeId = null;
+      return;
+    }
     if (name === "q" || name === "escape") return this.end("left");
     if (name === "enter" || name === "n") return this.#continue();
     const playback = this.#playback;
@@ -97,10 +110,30 @@ export class StoryPlayer extends Page<"finished" | "left"> {
       sceneHeader(frame.scene, { name: film.name, right: this.#positionLabel() }, columns, paint),
       ...captionLines({ ...step.caption, title }, columns, paint),
     ];
+    const rest = { columns, rows: rows - headerLines.length };
     return [
       ...headerLines,
-      ...stepLines(step, frame, { columns, rows: rows - headerLines.length }, paint),
+      ...(this.#nodePage(frame.scene, rest, paint) ?? stepLines(step, frame, rest, paint)),
     ];
+  }
+
+  #nodePage(scene: Scene, size: ScreenSize, paint: Paint): readonly string[] | null {
+    const nodeIn = ({ nodes }: Scene) => nodes.find(({ id }) => id === this.#openNodeId);
+    const node = nodeIn(scene);
+    if (node === undefined) return null;
+    const { episode: film, step: stepIndex } = this.#playback;
+    const earlier = film.steps
+      .slice(0, stepIndex)
+      .flatMap(
+        (step) => nodeIn(LAST_SCENES.getOrInsertComputed(step, () => step.frameAt(1).scene)) ?? [],
+      );
+    return storyNodePage({ scene, node, earlier }, size, paint);
+  }
+
+  #openNextNode(): void {
+    const { episode: film, step } = this.#playback;
+    const scene = film.steps[step]?.frameAt(1).scene;
+    this.#openNodeId = scene === undefined ? null : nextNodeId(scene, this.#openNodeId);
   }
 
   protected keyHints(): string[] {
@@ -111,6 +144,7 @@ export class StoryPlayer extends Page<"finished" | "left"> {
       isWaitingForNextStep ? "… the nodes work" : "Enter continues",
       playState === "playing" ? "space pause" : "space play",
       "←→ step",
+      "Tab node",
       "- slower",
       "+ faster",
       "0 restart",

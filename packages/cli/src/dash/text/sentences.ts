@@ -43,7 +43,7 @@ function describeMembershipOrElection(
 ): readonly string[] {
   switch (row.condition) {
     case "staging":
-      return [`${row.id} is catching up to become a voter.`];
+      return [`${row.id} is a learner, and is catching up to become a voter.`];
     case "leaving":
       return [`${row.id} is leaving the cluster.`];
     case "retired":

@@ -10,7 +10,10 @@ export function eventLines(
   paint: Paint,
 ): readonly string[] {
   const shown = size.rows <= 0 ? [] : feed.slice(-size.rows);
-  return shown.map((line) => eventLine(line, size.columns, paint));
+  // A second row whose first has scrolled away stands on its own.
+  return shown.map((line, row) =>
+    eventLine(row === 0 ? { ...line, continuesLineAbove: false } : line, size.columns, paint),
+  );
 }
 
 /** One event: time, glyph of its severity, node, sentence. */

@@ -1,10 +1,10 @@
 import { compactCount, padOrTruncate, printable, widthOf } from "../text/format.ts";
 import type { ClusterView, NodeRow } from "../../dash-state/select.ts";
-import { latestColumns } from "../log-grid/columns.ts";
-import { foldedColumns } from "../log-grid/folded-columns.ts";
+import { knownLogOf } from "../../dash-state/known-log.ts";
+import { foldedColumns, type GridRequest } from "../log-grid/folded-columns.ts";
 import { gridLines } from "../log-grid/grid.ts";
 import { legendFooter } from "../log-grid/legend.ts";
-import { entriesPerCell, logsFromStatuses } from "../log-grid/logs.ts";
+import { logsFromStatuses } from "../log-grid/logs.ts";
 import type { Paint } from "../text/paint.ts";
 import { panel } from "./layout.ts";
 
@@ -19,11 +19,16 @@ export interface LogRows {
   readonly showsCommands?: boolean;
 }
 
+export const LOG_CAPTION = "a box shows an entry's term";
+
+/** With more entries than this in ten seconds, their commands scroll by too fast to read. */
+const READABLE_RECENT_ENTRIES_MAX = 100;
+
 const INDEX_FIELD_WIDTH = 8;
 
 /** The node's commitIndex, and the leader's matchIndex and nextIndex for it. */
 const INDEX_FIELDS: Readonly<Record<string, (row: NodeRow) => number | undefined>> = {
-  COMMIT: ({ status }) => status?.commitIndex,
+  COMMIT: (row) => knownLogOf(row)?.commitIndex,
   MATCH: ({ progress }) => progress?.matchIndex,
   NEXT: ({ progress }) => progress?.nextIndex,
 };
@@ -45,13 +50,13 @@ export function logPanel(
   const nameWidth = Math.max(2, ...rows.map((row) => Math.min(12, widthOf(row.id))));
   const indexFields = columns >= MIN_WIDTH_FOR_INDEX_FIELDS ? Object.entries(INDEX_FIELDS) : [];
   const gridWidth = columns - nameWidth - 6 - indexFields.length * INDEX_FIELD_WIDTH;
-  const grid = logGridFromStatuses(view, logRows, gridWidth, paint);
+  const grid = logGridFromStatuses(view, logRows, { width: gridWidth, hasHeading: true }, paint);
   const headings = indexFields.map(([title]) => title.padStart(INDEX_FIELD_WIDTH)).join("");
   const nodeLines = rows.map((row, rowIndex) => {
-    const { status, isStale } = row;
+    const { isStale } = row;
     const marker = row.id === selectedId ? paint.tone("accent", "▸ ") : "  ";
     const name = `${marker}${paint.tone(isStale ? "dim" : "plain", padOrTruncate(row.id, nameWidth))} `;
-    if (status === null || (row.condition === "lost" && row.unavailabilityNote !== null)) {
+    if (knownLogOf(row) === null || (row.condition === "lost" && row.unavailabilityNote !== null)) {
       const why = printable(row.unavailabilityNote ?? "no status received");
       return name + paint.tone("dim", padOrTruncate(why, columns - nameWidth - 6));
     }
@@ -67,32 +72,25 @@ export function logPanel(
   ];
   const panelLabels = {
     title: "Replicated log",
-    caption: grid.caption,
+    caption: LOG_CAPTION,
     footer: legendFooter(grid.legendSymbols, columns, paint),
   };
   return panel(panelLabels, { columns, rows: lines.length + 2 }, paint, () => lines);
 }
 
-/**
- * Draws the nodes' logs as a grid of boxes, using the log summary in each node's status. Also
- * returns a caption that says what one box stands for.
- */
+/** Draws the nodes' logs as a grid of boxes, using the log summary in each node's status. */
 export function logGridFromStatuses(
   { logScale }: ClusterView,
   { rows, showsCommands = false }: Omit<LogRows, "selectedId">,
-  width: number,
+  layout: Pick<GridRequest, "width" | "hasHeading">,
   paint: Paint,
-): ReturnType<typeof gridLines> & { readonly caption: string } {
+): ReturnType<typeof gridLines> {
   const logs = logsFromStatuses(rows, logScale);
-  const entriesPerBox = entriesPerCell(logScale, width);
-  const { lastIndex } = logScale;
-  const columns =
-    showsCommands && entriesPerBox === 1
-      ? foldedColumns(logs, lastIndex, width)
-      : latestColumns(logs, { lastIndex, step: entriesPerBox }, width);
-  const caption =
-    entriesPerBox === 1 ? "a box shows an entry's term" : `a box is ${entriesPerBox} entries`;
-  return { ...gridLines(logs, columns, width, paint), caption };
+  const { lastIndex, recentEntryCount } = logScale;
+  const isReadable = recentEntryCount <= READABLE_RECENT_ENTRIES_MAX;
+  const labels = showsCommands ? (isReadable ? "all" : "pinned") : "none";
+  const columns = foldedColumns(logs, { ...layout, lastIndex, labels });
+  return gridLines(logs, columns, layout.width, paint);
 }
 
 function formatIndex(index: number | undefined): string {

@@ -1,4 +1,5 @@
 import type { MemberStatus, NodeStatus } from "@quorate/wire";
+import { counted } from "@quorate/wire/text";
 import {
   compactBytes,
   compactCount,
@@ -8,6 +9,7 @@ import {
   compactDuration,
   widthOf,
 } from "../text/format.ts";
+import { type KnownLog, knownLogOf } from "../../dash-state/known-log.ts";
 import type { ClusterView, NodeCondition, NodeRow } from "../../dash-state/select.ts";
 import { logGridFromStatuses } from "./log-panel.ts";
 import type { Paint, Tone } from "../text/paint.ts";
@@ -40,8 +42,8 @@ const DROP_ORDER = [
 /** The minimum width of the LOG column. */
 const LOG_MIN_WIDTH = 9;
 
-/** The width that the LOG column needs for a command, a no-op, and the folds around them. */
-const COMMANDS_LOG_WIDTH = 25;
+/** The width that the LOG column needs for a failover, a command, and the folds around them. */
+const PREFERRED_LOG_WIDTH = 25;
 
 /**
  * The rows to show, and the selected node. Rows are sorted; if not all fit, the leader is first.
@@ -49,8 +51,10 @@ const COMMANDS_LOG_WIDTH = 25;
 export interface TableRows {
   readonly rows: readonly NodeRow[];
   readonly selectedId: string | null;
-  /** Whether the LOG column shows the users' commands, for which other columns then make room. */
+  /** Whether the LOG column shows the users' commands. */
   readonly showsCommands?: boolean;
+  /** Whether other columns make room for the LOG column. */
+  readonly prefersLog?: boolean;
 }
 
 /**
@@ -59,15 +63,15 @@ export interface TableRows {
  */
 export function nodeTable(
   view: ClusterView,
-  { rows, selectedId, showsCommands = false }: TableRows,
+  { rows, selectedId, showsCommands = false, prefersLog = false }: TableRows,
   layout: { readonly columns: number; readonly logShare: number },
   paint: Paint,
 ): ReturnType<typeof logGridFromStatuses> {
   const hasLog = layout.logShare > 0;
-  const isTight = hasLog && showsCommands;
+  const isTight = hasLog && prefersLog;
   const reservedLogWidth = hasLog
     ? Math.max(
-        isTight ? COMMANDS_LOG_WIDTH : LOG_MIN_WIDTH,
+        isTight ? PREFERRED_LOG_WIDTH : LOG_MIN_WIDTH,
         Math.floor(layout.columns * layout.logShare),
       )
     : 0;
@@ -79,7 +83,8 @@ export function nodeTable(
   const logWidth = hasLog ? Math.max(0, layout.columns - tableWidth(shownColumns) - margin) : 0;
   const titles = shownColumns.map(({ title, width, align }) => padOrTruncate(title, width, align));
   const logTitle = hasLog ? "LOG" : "";
-  const grid = logGridFromStatuses(view, { rows, showsCommands: isTight }, logWidth, paint);
+  const gridLayout = { width: logWidth, hasHeading: false };
+  const grid = logGridFromStatuses(view, { rows, showsCommands }, gridLayout, paint);
   const lines = [
     paint.tone("dim", padOrTruncate(`  ${titles.join(" ")} ${logTitle}`, layout.columns)),
     ...rows.map((row, at) => {
@@ -107,7 +112,7 @@ function tableWidth(table: readonly Column[]): number {
 
 function logCell(log: string, row: NodeRow, width: number, paint: Paint): string {
   if (width === 0) return "";
-  if (row.status === null || row.condition === "lost") {
+  if (knownLogOf(row) === null || row.condition === "lost") {
     return paint.tone("dim", padOrTruncate(printable(row.unavailabilityNote ?? ""), width));
   }
   return log;
@@ -124,7 +129,7 @@ function tableColumns(rows: readonly NodeRow[], isTight: boolean): readonly Colu
       ...autoWidthColumn("ROLE", isTight ? 10 : 12, 19, (row) => formatNodeCondition(row, false)),
       tone: conditionTone,
     },
-    { ...numericColumn("TERM", 5, (status) => status.currentTerm, false), width: isTight ? 4 : 5 },
+    rightColumn("TERM", isTight ? 4 : 5, (row) => formatTerm(knownLogOf(row))),
     column("VOTE", 5, (row) => markIfStale(row, row.status?.votedFor ?? "-")),
     numericColumn("COMMIT", 7, (status) => status.commitIndex),
     numericColumn("APPLIED", 7, (status) => status.lastApplied),
@@ -156,13 +161,15 @@ function numericColumn(
   title: string,
   width: number,
   value: (status: NodeStatus) => number,
-  marksStale = true,
 ): Column {
   return rightColumn(title, width, (row) => {
     if (row.status === null) return "-";
-    const text = compactCount(value(row.status), width - 1);
-    return marksStale ? markIfStale(row, text) : text;
+    return markIfStale(row, compactCount(value(row.status), width - 1));
   });
+}
+
+function formatTerm(log: KnownLog | null): string {
+  return log === null ? "-" : compactCount(log.currentTerm, 4);
 }
 
 /** Appends "?" to a value that may be outdated, because contact with the node has since been lost. */
@@ -216,6 +223,7 @@ const CONDITION_GLYPHS: Readonly<Record<NodeCondition, string>> = {
   candidate: "◐",
   cutOff: "≠",
   starting: "…",
+  waiting: "…",
   down: "✗",
   silent: "‖",
   paused: "‖",
@@ -229,13 +237,14 @@ const CONDITION_LABELS: Readonly<Record<NodeCondition, string>> = {
   staleLeader: "deposed",
   follower: "follower",
   learner: "learner",
-  staging: "staging",
+  staging: "learner",
   leaving: "leaving",
   retired: "retired",
   preCandidate: "pre",
   candidate: "cand",
   cutOff: "cut off",
   starting: "starting",
+  waiting: "waiting",
   down: "down",
   silent: "silent",
   paused: "paused",
@@ -244,15 +253,18 @@ const CONDITION_LABELS: Readonly<Record<NodeCondition, string>> = {
   connecting: "connecting",
 };
 
-/** A node's condition as a glyph and a word: "★ LEADER", "✗ down 12s", "◐ cand 2/3". */
+/** A node's condition as a glyph and a word: "★ LEADER", "✗ down 12s", "◐ cand ■■□". */
 export function formatNodeCondition(row: NodeRow, usesLongLabel: boolean): string {
   const glyph = CONDITION_GLYPHS[row.condition];
   if (row.votes !== null) {
-    const word =
-      usesLongLabel && row.condition === "candidate"
-        ? "candidate"
-        : CONDITION_LABELS[row.condition];
-    return `${glyph} ${word} ${row.votes.granted}/${row.votes.needed}`;
+    const { granted, needed } = row.votes;
+    if (!usesLongLabel) {
+      const squares = "■".repeat(granted).padEnd(needed, "□");
+      return `${glyph} ${CONDITION_LABELS[row.condition]} ${squares}`;
+    }
+    return row.condition === "candidate"
+      ? `${glyph} candidate with ${counted(granted, "vote")}, needs ${needed}`
+      : `${glyph} pre-candidate with ${counted(granted, "pre-vote")}, needs ${needed}`;
   }
   if (row.condition === "follower" && ownMember(row.status)?.incoming === true) return "+ joining";
   const starting = row.localNode?.starting;

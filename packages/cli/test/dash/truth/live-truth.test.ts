@@ -9,7 +9,7 @@ import type {
 import { createPaint } from "../../../src/dash/text/paint.ts";
 import { sceneHeader } from "../../../src/dash/widgets/scene-header.ts";
 import { FaultyRun } from "./faulty-run.ts";
-import { falseClaimsOf, headerAgrees } from "./scene-claims.ts";
+import { falseClaimsOf, foldedLogErrors, headerAgrees } from "./scene-claims.ts";
 import { claimsIn, KNOWN_CLAIMS } from "./sentence-claims.ts";
 
 const SEEDS = 5;
@@ -20,7 +20,7 @@ async function* randomFrames() {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const run = new FaultyRun(seed);
     for (let frame = 0; frame < FRAMES; frame++) {
-      yield { ...(await run.next()), run, where: `seed ${seed}, frame ${frame}` };
+      yield { ...(await run.next()), run, frame, where: `seed ${seed}, frame ${frame}` };
     }
   }
 }
@@ -31,10 +31,12 @@ function headerOf(scene: Scene): string {
 
 test("live view: under random faults, every frame agrees with the simulator's actual state", async () => {
   const unseen = new Set(KNOWN_CLAIMS);
-  for await (const { scene, sentence, run, where } of randomFrames()) {
+  const untoldFates = new Set(["kept, and committed", "will be overwritten", "may be overwritten"]);
+  for await (const { scene, sentence, run, frame, where } of randomFrames()) {
     const claims = claimsIn(sentence, run);
     const wrong = [
       ...falseClaimsOf(scene, run),
+      ...(frame % 10 === 0 ? foldedLogErrors(scene, run) : []),
       ...claims.flatMap(({ claim, isTrue }) => (isTrue ? [] : claim)),
     ];
     if (!headerAgrees(headerOf(scene), scene)) wrong.push(headerOf(scene));
@@ -42,7 +44,9 @@ test("live view: under random faults, every frame agrees with the simulator's ac
     if (sentence.length > 156) wrong.push("the sentence is too long");
     assert.equal(wrong.length, 0, `${where}: ${wrong.join("; ")}: ${sentence}`);
     for (const { claim } of claims) unseen.delete(claim);
+    for (const fate of run.fatesTold) untoldFates.delete(fate);
   }
+  assert.deepEqual([...untoldFates], []);
   // Which of the rare situations occur depends on the random numbers that the core draws.
   assert.ok(unseen.size < KNOWN_CLAIMS.length / 4, `never claimed: ${[...unseen].join("; ")}`);
 });
@@ -123,6 +127,16 @@ const CORRUPTIONS: Readonly<Record<string, SceneCorruption>> = {
   }),
   commit: restaged("stored", "committed"),
   outcome: restaged("duplicate", "applied"),
+  disk: inWorkings(({ traced }) => ({
+    traced: traced === undefined ? undefined : { ...traced, votedFor: null },
+  })),
+  memory: inWorkings(({ traced }) => ({
+    traced: traced === undefined ? undefined : { ...traced, lastApplied: 0 },
+  })),
+  progress: inWorkings(({ traced }) => ({
+    traced: traced === undefined ? undefined : { ...traced, peers: [] },
+  })),
+  fate: inNodes(({ lastIndex }) => ({ commitIndex: lastIndex })),
   arrival: (scene) => {
     const lost = scene.messages.find(({ verdict }) => verdict === "lost");
     return lost === undefined

@@ -10,12 +10,16 @@ import type {
   SceneSide,
   Tally,
 } from "../../../src/dash/diagram/scene.ts";
+import { foldedColumns } from "../../../src/dash/log-grid/folded-columns.ts";
+import { logsFromScene } from "../../../src/dash/log-grid/logs.ts";
+import { fateColumn, raftStateIn } from "../../../src/dash/story/node-page.ts";
 import { type FaultyRun, FLIGHT_MS, type TrueEntry } from "./faulty-run.ts";
 
 /** The subjects about which `scene` claims something false, such as `role of n1`. */
 export function falseClaimsOf(scene: Scene, run: FaultyRun): string[] {
   return [
     ...scene.nodes.flatMap((node) => failed(nodeClaims(node, run), node.id)),
+    ...scene.nodes.flatMap((node) => failed(pageClaims(scene, node, run), node.id)),
     ...scene.nodes.flatMap((node) => failed({ membership: isPlaced(node, run) }, node.id)),
     ...scene.partitionSides.flatMap((side) => failed(sideClaims(side, run), side.nodes.join())),
     ...scene.messages.flatMap((one) => failed(messageClaims(one, run), JSON.stringify(one))),
@@ -112,6 +116,49 @@ function nodeClaims(node: SceneNode, run: FaultyRun): Record<string, boolean> {
         new Map(view.peers.filter((one) => !one.isDeparting).map((one) => [one.id, one.nextIndex])),
       ),
     tally: tally === null || isCounted(tally, id, run),
+  };
+}
+
+/** The first page's boxes, which fold most entries. */
+export function foldedLogErrors(scene: Scene, run: FaultyRun): string[] {
+  const logs = logsFromScene(scene);
+  const lastIndex = Math.max(...logs.map((log) => log.lastIndex));
+  const columns = foldedColumns(logs, { lastIndex, width: 60, labels: "all", hasHeading: false });
+  return scene.nodes.flatMap(({ id }, row) => {
+    const { lastLogIndex, lastLogTerm, snapshotIndex } = run.now(id);
+    const texts = columns.flatMap(({ cells }) => cells[row]?.text.trim() ?? []);
+    const counts = texts.map((text) => (text.startsWith("×") ? Number(text.slice(1)) : 1));
+    const claims = {
+      count: counts.reduce((sum, count) => sum + count, 0) === lastLogIndex - snapshotIndex,
+      "last box":
+        texts.length === 0 || /^\d+/u.exec(texts.at(-1) ?? "")?.[0] === String(lastLogTerm),
+    };
+    return failed(claims, id);
+  });
+}
+
+/** What the node's own page says. */
+function pageClaims(scene: Scene, node: SceneNode, run: FaultyRun): Record<string, boolean> {
+  const view = run.now(node.id);
+  const { process, persistent, volatile } = raftStateIn(node, []);
+  const progressOf = (peers: NonNullable<typeof volatile>["peers"]) =>
+    peers.map(({ id, nextIndex, matchIndex }) => [id, nextIndex, matchIndex]);
+  const { cellsOf } = fateColumn(scene, node);
+  return {
+    process: process === (run.real.cluster.isUp(node.id) ? "running" : "down"),
+    disk:
+      persistent?.currentTerm === view.currentTerm &&
+      persistent.votedFor === view.votedFor &&
+      persistent.lastLogIndex === view.lastLogIndex,
+    memory:
+      volatile?.role === view.role &&
+      volatile.commitIndex === view.commitIndex &&
+      volatile.lastApplied === view.lastApplied,
+    progress: isDeepStrictEqual(
+      progressOf(volatile?.peers ?? []),
+      progressOf(view.peers.filter(({ isDeparting }) => !isDeparting)),
+    ),
+    fate: (node.internals?.log ?? []).every((entry) => run.bearsOut(cellsOf(entry).join(), entry)),
   };
 }
 

@@ -1,7 +1,8 @@
 /**
- * Everything that the CLI imports from this package: the Raft core, for slow-motion playback. It
- * does no I/O.
+ * Everything that the CLI imports from this package: the Raft core, for slow-motion playback, and
+ * the types of its helper program's results. It does no I/O.
  */
+export type { DiskReading, DiskState } from "../../inspection/disk-state.ts";
 export type { DeferredEnvelope, RaftCore, Refusal, Transition } from "../../raft/index.ts";
 export { addWaiting, allVoters, hasQuorum, isVoter, majorityOf } from "../../raft/index.ts";
 export type { SavedCheckpoint } from "../../trace/checkpoint.ts";
