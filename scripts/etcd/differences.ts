@@ -50,10 +50,10 @@ export const DIFFERENCES = {
     "Leases",
     "A new leader does not reset the TTL of leases, but their clock [stops for outages](store.md#leases).",
   ],
-  // Unrelated keys share such a lease.
+  // Such an id is an expiry time, or a lease that unrelated keys share.
   ttlLeaseIds: [
     "Leases",
-    "Ids of 16 digits that begin with `771771` belong to [keys with `ttlMs`](../guides/recipes.md#keys-with-a-time-to-live). They cannot be granted, renewed or revoked.",
+    "Ids of 16 digits that begin with `771771`, `e7710` or `e7711` belong to [keys with a TTL](store.md#keys-with-a-ttl). They cannot be granted, renewed or revoked, but compares and `ignore_lease` work. `LeaseTimeToLive` of an expiry time gives the time left and no keys, and `LeaseLeases` omits it. etcd's events have no field for a reason, so an expiry looks like any other delete.",
   ],
   // The lock's key also contains a slash and the lease's id.
   lockNames: [

@@ -115,8 +115,8 @@ test("openStorage: refuses the data of another cluster or node", async (t) => {
 
 test("openStorage: refuses a newer format", async (t) => {
   const directory = bootstrapped(t);
-  change(directory, "UPDATE meta SET formatVersion = 16");
-  await assert.rejects(open(directory), storageError("newerFormat", /has format 16.*up to 15/u));
+  change(directory, "UPDATE meta SET formatVersion = 17");
+  await assert.rejects(open(directory), storageError("newerFormat", /has format 17.*up to 16/u));
 });
 
 /** What may happen to stored rows, and what the refusal says about it. */

@@ -37,9 +37,17 @@ export function durationOfId(id: LeaseId | null): number | null {
   return numberAfter(DURATION_MARK, id);
 }
 
+export function isExpiryLeaseId(id: LeaseId): boolean {
+  return hasMark(EXPIRY_MARK, id);
+}
+
+export function isDurationId(id: LeaseId): boolean {
+  return hasMark(DURATION_MARK, id);
+}
+
 /** Whether the id is in either range, so that no lease can be granted with it. */
 export function isReservedLeaseId(id: LeaseId): boolean {
-  return expiryOfId(id) !== null || durationOfId(id) !== null;
+  return isExpiryLeaseId(id) || isDurationId(id);
 }
 
 /** Why such an id is not granted, renewed or revoked. */
@@ -55,6 +63,9 @@ function toDigits(value: number): string {
 }
 
 function numberAfter(mark: string, id: LeaseId | null): number | null {
-  if (id?.length !== mark.length + NUMBER_DIGITS || !id.startsWith(mark)) return null;
-  return Number.parseInt(id.slice(mark.length), 16);
+  return id !== null && hasMark(mark, id) ? Number.parseInt(id.slice(mark.length), 16) : null;
+}
+
+function hasMark(mark: string, id: LeaseId): boolean {
+  return id.length === mark.length + NUMBER_DIGITS && id.startsWith(mark);
 }

@@ -1,4 +1,4 @@
-import { EXPIRY_MAX_MS, expiryId } from "@quorate/wire";
+import { durationOfId, EXPIRY_MAX_MS, expiryId, type LeaseId } from "@quorate/wire";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { ClusterClock, Period } from "./cluster-clock.ts";
@@ -35,10 +35,15 @@ export class KeyExpiry {
    */
   date<Command extends { readonly kind: string }>(command: Command): Command {
     let startMs: number | undefined;
-    return withExpiryTimes(command, (id, ttlMs) => {
-      if (!this.#node.store.isReservedId(id)) return id;
+    // The puts of a batch mostly have one TTL.
+    let last: { readonly given: LeaseId; readonly dated: LeaseId } | undefined;
+    return withExpiryTimes(command, (given) => {
+      if (given === last?.given) return last.dated;
+      if (!this.#node.store.isReservedId(given)) return given;
       startMs ??= this.startMs();
-      return expiryId(Math.min(startMs + ttlMs, EXPIRY_MAX_MS));
+      const timeMs = Math.min(startMs + (durationOfId(given) ?? 0), EXPIRY_MAX_MS);
+      last = { given, dated: expiryId(timeMs) };
+      return last.dated;
     });
   }
 
