@@ -36,11 +36,10 @@ export function pairItems(
   const gone = new Set<number>();
   for (const [text, equals] of Map.groupBy(known.keys(), (at) => textOf(known[at]))) {
     const found = writtenByText.get(text) ?? [];
-    // Of several items that look alike, any may be the one that has gone.
-    const isInDoubt =
-      found.length > 0 &&
-      found.length < equals.length &&
-      new Set(equals.map((at) => textOf(stored[at]))).size > 1;
+    const isInDoubt = isUnclearWhichRemain(
+      equals.map((at) => stored[at]),
+      found.length,
+    );
     for (const [rank, at] of equals.entries()) {
       const writtenAt = found[rank];
       if (isInDoubt) successors[at] = undefined;
@@ -59,6 +58,12 @@ export function pairItems(
   // Any item that looks new may be one that looks removed.
   if (unpaired.size > 0) for (const at of gone) successors[at] ??= undefined;
   return successors;
+}
+
+/** Of stored items that look alike through the schema, any may be one that has gone. */
+function isUnclearWhichRemain(items: readonly unknown[], remainingCount: number): boolean {
+  if (remainingCount === 0 || remainingCount >= items.length) return false;
+  return new Set(items.map(textOf)).size > 1;
 }
 
 /** Returns a function that lists the indexes of the items which alone have one of a given item's values. */
