@@ -4,6 +4,8 @@ import { readFileSync } from "node:fs";
 export interface LimitedCgroup {
   readonly folder: string;
   readonly version: 1 | 2;
+  /** When the module was loaded. */
+  readonly limitBytes: number;
 }
 
 /** The folders of this process's memory cgroup and of its parents. Not all of them need exist. */
@@ -17,11 +19,12 @@ export function cgroupFolders(): string[] {
 
 export function limitedCgroups(folders: readonly string[] = cgroupFolders()): LimitedCgroup[] {
   return folders
-    .flatMap((folder): LimitedCgroup[] => [
-      { folder, version: 1 },
-      { folder, version: 2 },
+    .flatMap((folder) => [
+      { folder, version: 1 as const },
+      { folder, version: 2 as const },
     ])
-    .filter((cgroup) => limitOf(cgroup) < Infinity);
+    .map((cgroup) => ({ ...cgroup, limitBytes: limitOf(cgroup) }))
+    .filter(({ limitBytes }) => limitBytes < Infinity);
 }
 
 /** Whether the kernel kills the other processes of this cgroup with its victim, as in Kubernetes. */
@@ -44,16 +47,17 @@ export function hasFreeBytes(cgroups: readonly LimitedCgroup[], neededBytes: num
       cgroup.folder,
       cgroup.version === 2 ? "current" : "usage_in_bytes",
     );
-    const unusedBytes = limitOf(cgroup) - usedBytes;
+    // A limit that was raised since must not stop innocent handlers. The kernel enforces a lowered one.
+    const unusedBytes = Math.max(cgroup.limitBytes, limitOf(cgroup)) - usedBytes;
     return unusedBytes >= neededBytes || unusedBytes + cachedBytesIn(cgroup) >= neededBytes;
   });
 }
 
 /**
- * Read each time, because a running container can be resized. Above `memory.high` the kernel kills
+ * A running container can be resized. Above `memory.high` the kernel kills
  * nobody, but it throttles every process that allocates, the node too.
  */
-function limitOf({ folder, version }: LimitedCgroup): number {
+function limitOf({ folder, version }: Omit<LimitedCgroup, "limitBytes">): number {
   const names = version === 2 ? ["max", "high"] : ["limit_in_bytes"];
   return Math.min(...names.map((name) => readNumber(folder, name)).filter(isLimit));
 }
