@@ -3,20 +3,19 @@ import { test } from "node:test";
 import { type ApplicationTypes, defineStateMachine, json } from "@quorate/client/lib";
 import { z } from "zod";
 import { testStateMachine } from "../../src/embedding/index.ts";
+import jobsOf011 from "./earlier-examples/jobs.ts";
+import ledgerOf011 from "./earlier-examples/ledger.ts";
 
-async function example(
-  name: string,
-  folder = "../../../../docs/examples",
-): Promise<ApplicationTypes> {
-  const url = new URL(`${folder}/${name}.ts`, import.meta.url);
+async function example(name: string): Promise<ApplicationTypes> {
+  const url = new URL(`../../../../docs/examples/${name}.ts`, import.meta.url);
   return ((await import(url.href)) as { default: ApplicationTypes }).default;
 }
 
 const ledger = await example("ledger");
 const migration = await example("ledger-migration");
-const earlierLedger = await example("ledger", "./earlier-examples");
+const earlierLedger: ApplicationTypes = ledgerOf011;
 const jobs = await example("jobs");
-const earlierJobs = await example("jobs", "./earlier-examples");
+const earlierJobs: ApplicationTypes = jobsOf011;
 const seats = await example("seats");
 const deadlines = await example("deadlines");
 const MIGRATING_LEDGERS = { "ledger-migration.ts": migration, "0.11's ledger.ts": earlierLedger };
