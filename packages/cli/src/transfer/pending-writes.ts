@@ -60,7 +60,6 @@ export async function planBatch(
     }
   };
   await Promise.all([...diff.existing, ...diff.unseen.map((key) => ({ key }))].map(planWrite));
-  pending.sort((one, other) => one.key.line - other.key.line);
   return { pending, expired, someExist: diff.existing.length > 0 };
 }
 
@@ -70,16 +69,18 @@ async function readStored(
   keepsValues: boolean,
 ): Promise<BatchDiff> {
   const diff = new BatchDiff(keys, keepsValues);
-  const inOrder = keys.toSorted((one, other) => Buffer.compare(one.key, other.key));
-  const last = inOrder.at(-1);
+  const last = keys.at(-1);
   if (last === undefined) return diff;
-  const [first = last] = inOrder;
-  // The keys are usually adjacent in the store too, so one range read finds them. The range's end
-  // is exclusive, so the last key is read separately.
+  const [first = last] = keys;
+  // Keys that come in order are usually adjacent in the store too, so one range read finds them.
+  // The range's end is exclusive, so the last key is read separately.
+  const isInOrder = keys.every(({ key }, at) => (keys[at - 1]?.key.compare(key) ?? -1) < 0);
   const limit = SCANNED_RECORDS_PER_KEY_MAX * keys.length;
   const isComplete =
-    first.key.equals(last.key) ||
-    (await compareRange(client.range({ from: first.key, to: last.key }, { limit }), diff)) < limit;
+    first === last ||
+    (isInOrder &&
+      (await compareRange(client.range({ from: first.key, to: last.key }, { limit }), diff)) <
+        limit);
   const keysToReadSingly = isComplete ? [last] : diff.unseen;
   await Promise.all(
     keysToReadSingly.map(async ({ key }) => {

@@ -271,6 +271,22 @@ test("export and import of keys with a lease or a TTL", async (context) => {
   });
 });
 
+test("import: a document's unordered keys are all compared, and one transaction keeps their order", async (context) => {
+  const quorate = await LocalQuorate.prepare(context, 1);
+  await quorate.up("-n", "1");
+  const imported = async (input: string) => (await quorate.run(["import", "-"], input)).stdout;
+  await imported("Z=1\nA=2\nM=3\n");
+  const changes = await quorate.succeed("history", "", "--prefix");
+  assert.deepEqual(changes.match(/\b[AMZ]\b/gu), ["M", "A", "Z"]);
+  const rows = Array.from({ length: 1000 }, (_, at) => ({ key: `${at % 7}/${at}`, value: "1" }));
+  await imported(JSON.stringify(Object.fromEntries(rows.map(({ key }) => [key, "1"]))));
+  for (const input of [JSON.stringify(rows), linesOf(rows)]) {
+    await quorate.succeed("put", "3/500", "changed");
+    await quorate.succeed("del", "6/6");
+    assert.match(await imported(input), /imported 2 keys; 998 already existed/u);
+  }
+});
+
 test("import: a lease's end may have an offset or a space", () => {
   for (const expiresAt of [
     "2027-02-28T23:30:00Z",
