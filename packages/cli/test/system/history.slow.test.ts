@@ -164,7 +164,7 @@ test("the history, del and revert commands work against a real node", async (con
       await client.put("ttl/gone", "", { lease });
       const { revision } = await client.put("ttl/kept", "right");
       await client.delete("ttl/gone");
-      await client.put("ttl/kept", "wrong", { ttlMs: 600_000 });
+      await client.put("ttl/kept", "wrong", { lease });
       const revert = ["revert", "ttl/", "--prefix", "--to-rev", String(revision), "-y"];
       const { stdout, stderr } = await run(...revert);
       assert.match(

@@ -279,8 +279,9 @@ test("import: a document's unordered keys are all compared, and one transaction 
   const changes = await quorate.succeed("history", "", "--prefix");
   assert.deepEqual(changes.match(/\b[AMZ]\b/gu), ["M", "A", "Z"]);
   const rows = Array.from({ length: 1000 }, (_, at) => ({ key: `${at % 7}/${at}`, value: "1" }));
-  await imported(JSON.stringify(Object.fromEntries(rows.map(({ key }) => [key, "1"]))));
-  for (const input of [JSON.stringify(rows), linesOf(rows)]) {
+  const document = JSON.stringify(Object.fromEntries(rows.map(({ key }) => [key, "1"])));
+  await imported(document);
+  for (const input of [document, linesOf(rows)]) {
     await quorate.succeed("put", "3/500", "changed");
     await quorate.succeed("del", "6/6");
     assert.match(await imported(input), /imported 2 keys; 998 already existed/u);

@@ -169,7 +169,7 @@ revertTest(
     await client.deleteRange({ prefix: "app/election/" });
     for (const key of ["leader", "job"]) await client.put(`app/${key}`, "new", { lease: b });
     await client.put("app/member", "new", { lease: a });
-    await client.put("app/permanent", "new", { ttlMs: 60_000 });
+    await client.put("app/permanent", "new", { lease: b });
     await client.put("app/unleased", "new");
     const confirm = (preview: RevertPreview): boolean => {
       assert.deepEqual(linesOf(preview), [
