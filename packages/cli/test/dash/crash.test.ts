@@ -168,8 +168,8 @@ test("dashboard: nodes that wait for init are told to run it, have no quorum to 
   }
   cluster.pass(1000);
   assert.match(screenOf(press()), /quorate init --endpoints 127.0.0.1:7001[^]*n1 +… waiting /u);
+  for (const id of ["n1", "n2"]) cluster.end(id, "connecting", "the connection was cut");
   for (const id of ["n1", "n2"]) {
-    cluster.end(id, "connecting", "the connection was cut");
     cluster.receive(id, { kind: "state", status: statusOf(id, ["n1", "n2"], { bootId: "new" }) });
   }
   assert.deepEqual(cluster.feed(), []);
