@@ -67,6 +67,7 @@ const LATER_STATUS = {
   historyBytes: null,
   historyShortenedBy: null,
   leases: 0,
+  expiringKeys: 0,
   watches: 0,
   lastBackupAtMs: null,
   faultsAllowed: false,
