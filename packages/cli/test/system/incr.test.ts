@@ -30,8 +30,9 @@ test("quorate incr", async (t) => {
   await t.test(
     "--ttl gives a time to a key that is new or has none, and takes no lease",
     async () => {
-      for (const key of ["window", "window", "n"])
+      for (const key of ["window", "window", "n"]) {
         await quorate.succeed("incr", key, "--ttl", "1h");
+      }
       assert.equal(await quorate.succeed("get", "window"), "2\n");
       assert.equal((await json("lease", "list")).leases.length, 0);
       for (const key of ["window", "n"]) {
