@@ -69,18 +69,16 @@ async function readStored(
   keepsValues: boolean,
 ): Promise<BatchDiff> {
   const diff = new BatchDiff(keys, keepsValues);
-  const last = keys.at(-1);
+  const inOrder = keys.toSorted((one, other) => Buffer.compare(one.key, other.key));
+  const last = inOrder.at(-1);
   if (last === undefined) return diff;
-  const [first = last] = keys;
-  // Keys that come in order are usually adjacent in the store too, so one range read finds them.
-  // The range's end is exclusive, so the last key is read separately.
-  const isInOrder = keys.every(({ key }, at) => (keys[at - 1]?.key.compare(key) ?? -1) < 0);
+  const [first = last] = inOrder;
+  // The keys are usually adjacent in the store too, so one range read finds them. The range's end
+  // is exclusive, so the last key is read separately.
   const limit = SCANNED_RECORDS_PER_KEY_MAX * keys.length;
   const isComplete =
     first === last ||
-    (isInOrder &&
-      (await compareRange(client.range({ from: first.key, to: last.key }, { limit }), diff)) <
-        limit);
+    (await compareRange(client.range({ from: first.key, to: last.key }, { limit }), diff)) < limit;
   const keysToReadSingly = isComplete ? [last] : diff.unseen;
   await Promise.all(
     keysToReadSingly.map(async ({ key }) => {
