@@ -10,7 +10,7 @@ import { PassedOptions } from "../arguments/options-argument.ts";
 import type { ClientDependencies } from "../locks/holder.ts";
 import { type Conflict, RetriedCall, TRANSACT_OPTIONS } from "./retried-call.ts";
 import { type ByteSource, keyArgument, valueArgument } from "../arguments/byte-argument.ts";
-import { isUnbounded, type Keys, parseKeysArgument, toLatin1 } from "../values/keys.ts";
+import { isUnbounded, type Keys, parseKeysArgument } from "../values/keys.ts";
 import { storedRecord, type StoredRecord } from "../values/stored-record.ts";
 import type { PutOptions } from "../store/write-options.ts";
 import {
@@ -193,7 +193,7 @@ class TxAttempt implements Tx {
   put(key: ByteSource, value: ByteSource, options?: OrDefault<TxPutOptions>): void {
     this.#requireOpen();
     const keyBytes = keyArgument(key);
-    const valueBytes = this.#withStoredDigits(keyBytes, valueArgument(value));
+    const valueBytes = valueArgument(this.#withStoredDigits(keyBytes, value));
     let expiry = expiryOptions(new PassedOptions(options, EXPIRY_OPTIONS, PUT_OPTION_RULES));
     const earlierWrite = this.#writes.get(keyId(keyBytes));
     // If this attempt has already written the key, `keepTtl` means the expiry of that write. Copy
@@ -280,10 +280,10 @@ class TxAttempt implements Tx {
     return Object.defineProperty(record, "json", { value: json });
   }
 
-  #withStoredDigits(key: Uint8Array, value: Uint8Array): Uint8Array {
-    if (!this.#digits.isNeeded) return value;
-    // Latin-1 keeps every byte, whatever the value is.
-    return Buffer.from(this.#digits.restore(keyId(key), toLatin1(value)), "latin1");
+  /** Bytes stay as they are, because they may be a copy of another value, or signed. */
+  #withStoredDigits(key: Uint8Array, value: ByteSource): ByteSource {
+    if (!this.#digits.isNeeded || typeof value !== "string") return value;
+    return this.#digits.restore(keyId(key), value);
   }
 
   #requireOpen(): void {

@@ -173,7 +173,8 @@ test("json: a transaction keeps the digits of a number that it moves, and change
     for (const [key, value] of Object.entries(stored)) await space.put(key, value);
     await space.transact(async (tx) => {
       const [amount, short] = (await tx.list(ALL_KEYS)).kvs.map((record) => record.json());
-      tx.put("moved", Buffer.from(json(amount)));
+      tx.put("moved", json(amount));
+      tx.put("bytes", Buffer.from(stored.short));
       tx.put("short", json(short));
       tx.put("text", "a rate of 0.1");
     });
@@ -181,6 +182,7 @@ test("json: a transaction keeps the digits of a number that it moves, and change
     assert.deepEqual(Object.fromEntries(kvs.map((record) => [record.keyText(), record.text()])), {
       ...stored,
       moved: stored.amount,
+      bytes: stored.short,
       text: "a rate of 0.1",
     });
   };

@@ -78,13 +78,14 @@ test("key reads: a number that a command writes back keeps its digits", async ()
       })
       .command("copy", (_, __, { range, put }) => {
         for (const [, counted] of range({ prefix: "k/a" }, Counted)) put("k/b", json(counted));
+        put("k/bytes", Buffer.from("[0.1]"));
       })
       .command("set", (_, __, { put }) => put("k/c", json([0.1]))),
   );
   const textWith = (n: number): string => `{"n":${n},"é":[98765432109876.547,0.10000000000000001]}`;
   machine.put("k/a", textWith(0));
   for (const name of ["count", "copy", "set"] as const) await machine.apply(name);
-  assert.deepEqual([...machine.keys.values()], [textWith(1), textWith(1), "[0.1]"]);
+  assert.deepEqual([...machine.keys.values()], [textWith(1), textWith(1), "[0.1]", "[0.1]"]);
 });
 
 test("key reads: a slip fails the call, and says what to write", async () => {

@@ -10,7 +10,7 @@ import type { CallTransaction } from "../object-state/call-transaction.ts";
 import type { LeanRoot } from "../object-state/effects.ts";
 import type { CommandTerms, NextTimer } from "../messages/call-batch.ts";
 import type { KeyReader, ReadingBatch } from "./key-reader.ts";
-import { bytesOf, byteStringOf } from "../../kv/machine/byte-strings.ts";
+import { byteStringOf } from "../../kv/machine/byte-strings.ts";
 import { heldLifetime } from "./held-ttls.ts";
 import type { KeyView } from "./key-view.ts";
 import {
@@ -177,9 +177,10 @@ export class CommandScope {
     throw new TypeError(`it cannot schedule that: ${String(readReplyValue(errorReply))}`);
   }
 
+  /** As in a client's transaction, bytes stay as they are. */
   #withStoredDigits(key: unknown, value: unknown): unknown {
-    if (!this.digits.isNeeded) return value;
-    return bytesOf(this.digits.restore(byteStringOf(key), byteStringOf(value, "value")));
+    if (!this.digits.isNeeded || typeof value !== "string") return value;
+    return this.digits.restore(byteStringOf(key), value);
   }
 
   #lifetimeFor(option: TtlOption | null): Lifetime | null {
