@@ -20,7 +20,7 @@ export function areAligned(stored: readonly unknown[], read: readonly unknown[])
 /**
  * For each stored item: the written one that it became, null if it was removed, or undefined if that is in
  * doubt. An unchanged item is found wherever it has moved. A changed one must be at its old index, and
- * still have a value that only it had, such as an id.
+ * still have a value that only it had, such as an id. An item was removed if no new one may be it.
  *
  * @param read the items as the schema gave them, or undefined if that is unknown.
  */
@@ -50,14 +50,44 @@ export function pairItems(
   }
   const ownersOf = indexOwners(known);
   for (const at of unpaired) {
-    const owners = ownersOf(written[at]).filter((owner) => gone.has(owner));
-    if (owners.length === 0 || owners.some((owner) => owner !== at)) continue;
-    successors[at] = written[at];
+    const owner = soleOf(ownersOf(written[at]).filter((one) => gone.has(one)));
+    if (owner === undefined || successors[owner] !== null) continue;
+    if (owner !== at && !isPartOf(written[at], stored[owner])) continue;
+    successors[owner] = written[at];
     unpaired.delete(at);
   }
-  // Any item that looks new may be one that looks removed.
-  if (unpaired.size > 0) for (const at of gone) successors[at] ??= undefined;
+  for (const at of suspectsOf(stored, known, written, unpaired).intersection(gone)) {
+    successors[at] ??= undefined;
+  }
   return successors;
+}
+
+function soleOf(indexes: readonly number[]): number | undefined {
+  return new Set(indexes).size === 1 ? indexes[0] : undefined;
+}
+
+/** An item that looks new may be the one whose index or unique value it has, or one without such a value. */
+function suspectsOf(
+  stored: readonly unknown[],
+  known: readonly unknown[],
+  written: readonly unknown[],
+  newIndexes: ReadonlySet<number>,
+): Set<number> {
+  if (newIndexes.size === 0) return new Set();
+  const storedOwnersOf = indexOwners(stored);
+  const knownOwnersOf = indexOwners(known);
+  const ownersOf = (item: unknown): number[] => [...storedOwnersOf(item), ...knownOwnersOf(item)];
+  return new Set([
+    ...newIndexes,
+    ...[...newIndexes].flatMap((at) => ownersOf(written[at])),
+    ...known.keys().filter((at) => knownOwnersOf(known[at]).length === 0),
+  ]);
+}
+
+/** Recognises an unchanged item where the schema has sorted or filtered the list. */
+function isPartOf(item: unknown, stored: unknown): boolean {
+  if (!isFields(item) || !isFields(stored)) return false;
+  return Object.entries(item).every(([name, value]) => textOf(value) === textOf(stored[name]));
 }
 
 /** Of stored items that look alike through the schema, any may be one that has gone. */
@@ -83,9 +113,13 @@ function marksOf(item: unknown): string[] {
     .map((field) => textOf(field));
 }
 
-/** A schema may have made a bigint, on which `JSON.stringify` would throw. */
+/** A schema may have made a bigint, or a cycle. The text of a cycle is empty, and matches no written item. */
 function textOf(value: unknown): string {
-  return JSON.stringify(value, (_, part: unknown) =>
-    typeof part === "bigint" ? String(part) : part,
-  );
+  try {
+    return JSON.stringify(value, (_, part: unknown) =>
+      typeof part === "bigint" ? String(part) : part,
+    );
+  } catch {
+    return "";
+  }
 }

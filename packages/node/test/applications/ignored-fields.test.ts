@@ -74,6 +74,50 @@ test("ignored fields: follow their item when a list is edited, sorted, filtered 
   assert.deepEqual(await rewrite(Users, [ANN, withMail(BOB)], [BOB, CY]), [withMail(BOB), CY]);
 });
 
+test("ignored fields: a list of limited length, or one that the schema reorders, keeps working", async () => {
+  assert.deepEqual(await rewrite(Users, STORED, [BOB, CY]), [withMail(BOB), CY]);
+  assert.deepEqual(await rewrite(Users, STORED, [CY, ANN]), [CY, withMail(ANN)]);
+  const Reversed = Users.transform((users) => users.toReversed());
+  assert.deepEqual(await rewrite(Reversed, STORED, [BOB, ANN]), STORED.toReversed());
+  const Cyclic = Users.transform((users) => {
+    for (const user of users) Object.assign(user, { all: users });
+    return users;
+  });
+  assert.deepEqual(await rewrite(Cyclic, STORED, [ANN]), [withMail(ANN)]);
+});
+
+test("ignored fields: what is deleted from private fields, a closure or a Map stays deleted", async () => {
+  class Box {
+    readonly #content: unknown;
+    constructor(content: unknown) {
+      this.#content = content;
+    }
+    open(): unknown {
+      return this.#content;
+    }
+  }
+  for (const schema of [(all: unknown) => new Box(all), (all: unknown) => ({ open: () => all })]) {
+    assert.deepEqual(await rewrite(schema, { a: 1, b: { c: 1 } }, { b: {} }), { b: {} });
+    assert.deepEqual(await rewrite(schema, [ANN], [CY]), [CY]);
+  }
+  class Counter {
+    readonly n: number;
+    constructor(fields: unknown) {
+      this.n = Count.parse(fields).n;
+    }
+  }
+  const toCounter = (fields: unknown): Counter => new Counter(fields);
+  assert.deepEqual(await rewrite(toCounter, { n: 1, x: 1 }, { n: 2 }), { n: 2, x: 1 });
+  let count = 0;
+  const ByName = z.record(z.string(), Count).transform((counts) => {
+    count++;
+    return new Map(Object.entries(counts));
+  });
+  const stored = Object.fromEntries(Array.from({ length: 100 }, (_, n) => [n, { n, x: n }]));
+  assert.deepEqual(await rewrite(ByName, stored, { 7: { n: 0 } }), { 7: { n: 0, x: 7 } });
+  assert.ok(count < 15, `${count} validations`);
+});
+
 test("ignored fields: never go to another item, and are never lost in doubt", async () => {
   const Reversed = Users.transform((users) => users.toReversed());
   const twins = [
@@ -90,10 +134,14 @@ test("ignored fields: never go to another item, and are never lost in doubt", as
         { ...ANN, n: 1 },
       ],
     ],
-    [Reversed, STORED, [BOB, ANN]],
+    [Users, STORED, [{ ...BOB, n: 9 }, ANN]],
+    [z.array(z.object({ on: z.boolean() })), [{ on: true, x: 1 }], [{ on: false }]],
     [z.array(Count), twins, [{ n: 1 }]],
   ] as const) {
-    await assert.rejects(rewrite(schema, stored, written), /could lose or misplace 0\.(?:mail|x)/u);
+    await assert.rejects(
+      rewrite(schema, stored, written),
+      /could lose or misplace \d\.(?:mail|x)/u,
+    );
   }
   assert.deepEqual(await rewrite(Users, [ANN, BOB], [CY]), [CY]);
   assert.deepEqual(await rewrite(Reversed, [ANN, BOB], [CY]), [CY]);
