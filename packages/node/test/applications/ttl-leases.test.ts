@@ -177,6 +177,25 @@ test("held upgrade: keys with an exact time share a lease, which ends within a s
   assert.equal((await scene.until(client.leases())).length, 1);
 });
 
+test("held upgrade: an import takes one lease for each second, in whatever order its times come", async (scene) => {
+  const { client } = await setUp(scene);
+  // oxlint-disable-next-line no-restricted-properties -- The fallback has only its own machine's clock.
+  const firstMs = Date.now() + 36_000_000;
+  const [batchCount, batchKeys] = [42, 100];
+  for (const round of ["a", "b"]) {
+    for (let batch = 0; batch < batchCount; batch++) {
+      const success = Array.from({ length: batchKeys }, (_, at) => {
+        const second = batch * batchKeys + at;
+        return op.put(`${round}${second}`, "", { lease: expiryId(firstMs + 1000 * second) });
+      });
+      await scene.until(client.txn({ success }));
+    }
+  }
+  // The simulated clock and the real one part, which can move the times by some seconds.
+  const { length } = await scene.until(client.leases());
+  assert.ok(length < 1.2 * batchCount * batchKeys, String(length));
+});
+
 test("held upgrade: a busy client stores times within ten seconds of the finish", async (scene) => {
   const { client } = await setUp(scene);
   const putAndRead = async () => {
