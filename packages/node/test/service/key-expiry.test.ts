@@ -161,6 +161,30 @@ test("key expiry: a successor grants a grace period if it finds a key overdue, a
   }
 });
 
+test("key expiry: a heartbeat survives a pause that only a step of the wall clock shows", () => {
+  const leader = leaderAt();
+  for (const key of ["heartbeat", "token"]) put(leader, key, 30_000);
+  leader.clock.pass(1000);
+  leader.wallOffsetMs += 600_000;
+  leader.clock.pass(GRACE_MAX_MS - 500);
+  assert.ok(has(leader, "heartbeat") && has(leader, "token"));
+  put(leader, "heartbeat", 30_000);
+  leader.clock.pass(1000);
+  assert.deepEqual([has(leader, "heartbeat"), has(leader, "token")], [true, false]);
+});
+
+test("key expiry: a small step of the wall clock, or one without expiring keys, delays no key", () => {
+  const leader = leaderAt();
+  leader.clock.pass(1000);
+  leader.wallOffsetMs += 600_000;
+  leader.clock.pass(1000);
+  put(leader, "token", 2000);
+  leader.clock.pass(1000);
+  leader.wallOffsetMs += 500;
+  leader.clock.pass(750);
+  assert.ok(!has(leader, "token"));
+});
+
 test("key expiry: a time has ended only once no key up to it remains", () => {
   const leader = leaderAt();
   const { keyExpiry } = leader;

@@ -19,6 +19,10 @@ export class KeyExpiry {
   #judgedElection: Period | null = null;
   /** The time before this leader's election, if an overdue key shows that nothing was committed then. */
   #stallBeforeElection: Period | null = null;
+  /** The majority's wall clock minus this node's monotonic one, at the last check. */
+  #clockOffsetMs = Infinity;
+  /** The time that the majority's wall clock last stepped over. */
+  #skipped: Period | null = null;
 
   constructor(node: Dependencies) {
     this.#node = node;
@@ -59,20 +63,34 @@ export class KeyExpiry {
   /** The time up to which keys are to be deleted now. Null if that would delete none. */
   dueThroughMs(): number | null {
     const { store, clusterClock, majorityClock } = this.#node;
+    const reachedMs = majorityClock.reachedMs();
+    if (reachedMs !== null) this.#noticeStep(reachedMs);
     if (store.earliestExpiryMs === Infinity) {
       this.#judgedElection = clusterClock.lastElection;
       this.#stallBeforeElection = null;
+      this.#skipped = null;
       return null;
     }
-    const reachedMs = majorityClock.reachedMs();
     if (reachedMs === null || clusterClock.isPaused) return null;
     this.#judgeElection(reachedMs - store.earliestExpiryMs);
     const heldMs = Math.max(
       this.#heldMs(clusterClock.lastStall),
       this.#heldMs(this.#stallBeforeElection),
+      this.#heldMs(this.#skipped),
     );
     const throughMs = Math.floor(reachedMs - heldMs);
     return store.earliestExpiryMs <= throughMs ? throughMs : null;
+  }
+
+  /**
+   * Nobody could renew a key in the time that the clock steps over, so that is a stall. A virtual
+   * machine that was paused may show no other sign of it.
+   */
+  #noticeStep(reachedMs: number): void {
+    const nowMs = this.#node.clock.nowMs();
+    const stepMs = reachedMs - nowMs - this.#clockOffsetMs;
+    this.#clockOffsetMs = reachedMs - nowMs;
+    if (stepMs > OUTAGE_MIN_MS) this.#skipped = { startMs: nowMs - stepMs, endMs: nowMs };
   }
 
   /**
