@@ -144,17 +144,21 @@ test("reload: if one member cannot load its file, none switches, and the next re
   assert.deepEqual(await results(), ["switched", "switched", "switched"]);
 });
 
-test("reload: a member that is down is named, and stops no other", async (scene) => {
-  const { app, release, reload, follower } = await start(scene);
-  follower.crash();
-  release(2);
-  const members = await reload();
-  assert.deepEqual(
-    members.filter(({ result }) => result !== "switched").map(({ id, result }) => [id, result]),
-    [[follower.host, "down"]],
-  );
-  assert.equal(await scene.until(app.apply("count")), 2);
-});
+// The leader keeps its peer connection to a frozen member for longer than a step waits for it.
+for (const outage of ["killed", "frozen"]) {
+  test(`reload: a member that was just ${outage} is named, and stops no other`, async (scene) => {
+    const { app, release, reload, follower } = await start(scene);
+    if (outage === "killed") follower.crash();
+    else follower.process?.pause();
+    release(2);
+    const members = await reload();
+    assert.deepEqual(
+      members.filter(({ result }) => result !== "switched").map(({ id, result }) => [id, result]),
+      [[follower.host, "down"]],
+    );
+    assert.equal(await scene.until(app.apply("count")), 2);
+  });
+}
 
 test("reload: a leader that dies between the steps leaves no version behind", async (scene) => {
   const { admin, app, release, reload, leader } = await start(scene);
