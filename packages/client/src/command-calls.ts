@@ -209,5 +209,9 @@ export function reloadModule(
     fields: () => ({}),
     extractResult: ({ members }) => members,
   });
-  return client.callRunner.call(0, { timeoutMs, signal: null }, request);
+  return client.callRunner.call(
+    0,
+    { timeoutMs, signal: null },
+    { ...request, failsIfNotUpgraded: true },
+  );
 }
