@@ -1,8 +1,11 @@
+import { statfs } from "node:fs/promises";
+import { dirname } from "node:path";
 import type { DescribedEntry, LogEntry, LogIndex, NodeId, Term, TermRun } from "@quorate/wire";
 
 import { describeEntry } from "../reports/entry-text.ts";
 import { DATABASE_FILE } from "../storage/contracts/schema.ts";
 import { StorageError } from "../storage/failures/storage-error.ts";
+import { RESERVE_BYTES } from "../storage/volume.ts";
 import { notADataDirectory, StoppedDirectory } from "./stopped-directory.ts";
 import { type LogVisitor, readStoredLog } from "./stored-log.ts";
 
@@ -36,6 +39,7 @@ export async function readDiskState(path: string, scratchDirectory: string): Pro
   try {
     const directory = await StoppedDirectory.open(path, scratchDirectory);
     if (!directory.has(DATABASE_FILE)) throw notADataDirectory(path, `holds no ${DATABASE_FILE}`);
+    await requireSpareRoom(directory, scratchDirectory);
     try {
       return { state: summarize(directory) };
     } finally {
@@ -47,6 +51,24 @@ export async function readDiskState(path: string, scratchDirectory: string): Pro
     const remedy = error.code === "full" ? `. ${error.remedy}` : "";
     return { problem: `${subject} ${error.verb}${remedy}` };
   }
+}
+
+/**
+ * Nobody asked for this copy, and the surviving nodes may share its disk. So it must leave them the
+ * room that they keep for a snapshot, which is about a data directory and the reserve.
+ * @throws StorageError `full`.
+ */
+async function requireSpareRoom(directory: StoppedDirectory, scratch: string): Promise<void> {
+  const { bavail, bsize, blocks } = await statfs(scratch);
+  const directoryBytes = directory.files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+  // A file system without a limit reports no blocks.
+  if (blocks === 0 || bavail * bsize >= 2 * directoryBytes + RESERVE_BYTES) return;
+  throw new StorageError({
+    code: "full",
+    subject: dirname(scratch),
+    verb: "has too little room for a copy of the database",
+    remedy: "Set TMPDIR to a folder with more free space",
+  });
 }
 
 function summarize(directory: StoppedDirectory): DiskState {

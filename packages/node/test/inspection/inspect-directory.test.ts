@@ -194,6 +194,18 @@ test("the dashboard reads a crashed node's state, the intact part of a damaged l
   assert.match(JSON.stringify(await readDisk(t, directory)), /holds no raft\.db/u);
 });
 
+test("the dashboard makes no copy that would leave other nodes without room for a snapshot", async (t) => {
+  const directory = await crashedFollower(t);
+  const scratch = temporaryFolder(t);
+  const { bavail, bsize } = fs.statfsSync(scratch);
+  // A sparse file takes no space.
+  const large = join(directory, "large");
+  fs.writeFileSync(large, "");
+  fs.truncateSync(large, bavail * bsize);
+  assert.match(JSON.stringify(await readDiskState(directory, scratch)), /too little room.*TMPDIR/u);
+  assert.deepEqual(fs.readdirSync(scratch), []);
+});
+
 test("the dashboard reads the terms of a whole log, and the contents of its last 1,000 entries", async (t) => {
   const directory = place.bootstrapped(t);
   const storage = await place.open(directory);
