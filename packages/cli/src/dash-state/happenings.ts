@@ -103,7 +103,7 @@ function tell(state: ClusterState, untold: readonly FeedLine[]): Happenings {
   const lines = [...happenings.lines];
   for (const line of countBursts(news)) {
     const isHistory = line.isPast === true && line.atMs < lastToldMs - LATE_MS;
-    if (!isHistory && !isKnown(line, lines)) lines.push(belowItsFailover(line, lines.at(-1)));
+    if (!isHistory && !isKnown(line, lines, feed)) lines.push(belowItsFailover(line, lines.at(-1)));
   }
   return { lines: lines.slice(-LINES_MAX), toldNumber: Math.max(...numbers) };
 }
@@ -138,11 +138,12 @@ function asHappening(line: FeedLine, { feed, links }: ClusterState): FeedLine | 
   }
 }
 
-/** The dashboard notices a death itself, unless it has no connection of its own to the node. */
+/** The dashboard notices a death itself, unless it was not open yet, or cannot reach the node. */
 function asDeath(report: FeedLine, links: ClusterState["links"]): FeedLine | null {
   const peer = String(report.event?.details["peer"]);
   const link = links.values().find(({ nodeId }) => nodeId === peer);
-  if (link?.linkState === "live" || link?.linkState === "refused") return null;
+  const isWatched = link?.linkState === "live" || link?.linkState === "refused";
+  if (isWatched && report.isPast !== true) return null;
   const text = `is down (connection refused to ${report.subject})`;
   return { ...report, kind: null, subject: peer, text, topic: "down" };
 }
@@ -167,14 +168,14 @@ function asMembership(line: FeedLine): FeedLine | null {
 }
 
 /** Whether an earlier line has told that the node went away, or came back. */
-function isKnown(line: FeedLine, told: readonly FeedLine[]): boolean {
+function isKnown(line: FeedLine, told: readonly FeedLine[], feed: readonly FeedLine[]): boolean {
   if (line.kind === "electionWon") return false;
   const last = told.findLast(
     ({ subject, topic }) => subject === line.subject && topic !== undefined,
   );
   switch (line.topic) {
     case "down":
-      return last?.topic === "down";
+      return last?.topic === "down" && !wasUpBetween(last, line, feed);
     case "silent":
       return last?.topic === "silent" && line.atMs - last.atMs < SILENCE_NOTICED_MS;
     case "back":
@@ -184,6 +185,17 @@ function isKnown(line: FeedLine, told: readonly FeedLine[]): boolean {
     default:
       return false;
   }
+}
+
+/** A node's events die with it, so its peers may be the only witnesses that it had returned. */
+function wasUpBetween(from: FeedLine, to: FeedLine, feed: readonly FeedLine[]): boolean {
+  return feed.some(
+    ({ kind, event, atMs }) =>
+      kind === "peerConnected" &&
+      event?.details["peer"] === to.subject &&
+      from.atMs < atMs &&
+      atMs < to.atMs,
+  );
 }
 
 /** A report of the demo load continues its failover's line, unless another has come between. */

@@ -67,6 +67,24 @@ test("dashboard: a damaged or unreadable disk is named, and what was last seen r
   );
 });
 
+test("dashboard: a disk that is unreadable or deleted is not called kept, and promises no restart", () => {
+  const { cluster, press, nodes, stop } = deadLeader();
+  assert.match(screenOf(press("down", "enter")), /ON DISK: kept[^]*It will restart/u);
+  cluster.input({ kind: "local", nodes: [] });
+  cluster.input({ kind: "local", nodes });
+  cluster.input({ kind: "disk", disk: { nodeId: "n2", stop, reading: { problem: "damaged" } } });
+  assert.match(screenOf(press()), /ON DISK: unreadable(?![^]*It will restart)/u);
+  cluster.input({ kind: "local", nodes: nodes.map((node) => ({ ...node, dataLost: true })) });
+  assert.match(screenOf(press()), /ON DISK: deleted(?![^]*It will restart)/u);
+});
+
+test("dashboard: an entry that the leader's status does not reach back to is not called compacted", () => {
+  const { cluster, press } = deadLeader();
+  const log = { lastLogIndex: 6046, commitIndex: 6046, logTail: [{ term: 8, count: 256 }] };
+  cluster.report(["n3"], { ...log, role: "leader", currentTerm: 8, leaderId: "n3" });
+  assert.match(screenOf(press("down", "enter")), /1047 +7 +unknown: too far back/u);
+});
+
 test("dashboard: a node on another host shows what was last seen, and only a dead one has lost it", () => {
   const { cluster, press } = driven({}, THREE);
   cluster.pass(2000, ["n1"]);

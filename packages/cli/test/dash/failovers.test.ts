@@ -80,6 +80,26 @@ test("dashboard: a crash is told before a restart that precedes the election", (
   }
 });
 
+test("dashboard: each death from before it opened is told once", () => {
+  const { cluster, events } = watched();
+  const steps = [
+    ["peerRefused", "n5"],
+    ["peerConnected", "n5"],
+    ["peerRefused", "n3"],
+    ["peerRefused", "n5"],
+  ] as const;
+  for (const id of ["n1", "n4"]) {
+    const past = steps.map(([kind, peer], at) =>
+      eventOf(100 + at, `${kind} ${peer}`, { kind, details: { peer }, wallMs: NOON + 1000 * at }),
+    );
+    cluster.events(id, past, true);
+  }
+  assert.deepEqual(
+    events().map((line) => line.replace(/ \(.*/u, "")),
+    ["n5  is down", "n3  is down", "n5  is down"],
+  );
+});
+
 test("dashboard: the demo load's report continues its failover's line, or else names the term", () => {
   const { cluster, report, crash, events, screen } = watched();
   const tell = (failoverTerm: number) =>

@@ -8,7 +8,7 @@ export type EntryFate =
   | "kept, not committed yet"
   | "will be overwritten"
   | "may be overwritten"
-  | "unknown: compacted there"
+  | "unknown: too far back"
   | "unknown: no leader";
 
 /**
@@ -28,7 +28,8 @@ export function fateOf(
     return index <= leader.commitIndex ? "kept, and committed" : "kept, not committed yet";
   }
   if (index <= leader.commitIndex) {
-    return leadersTerm === null ? "unknown: compacted there" : "will be overwritten";
+    // The leader has compacted that index, or its status does not describe it.
+    return leadersTerm === null ? "unknown: too far back" : "will be overwritten";
   }
   // Until a later term has committed an earlier index, this node can still win an election and
   // spread its entry (Raft §5.4.2).

@@ -62,9 +62,15 @@ function raftStateOf(row: NodeRow, view: ClusterView): RaftState {
   return {
     process: condition === "down" ? "down" : "silent",
     persistent: disk === null ? lastSeen : { ...disk, savedCommitIndex: disk.commitIndex },
+    diskProblem: diskProblemOf(row),
     volatile: status,
     restart: null,
   };
+}
+
+function diskProblemOf({ localNode, disk }: NodeRow): RaftState["diskProblem"] {
+  if (localNode?.dataLost === true) return "deleted";
+  return disk !== null && "problem" in disk ? "unreadable" : undefined;
 }
 
 /** From the event with which the process began. Null if that is gone, or its disk was empty. */

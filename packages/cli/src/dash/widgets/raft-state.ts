@@ -11,6 +11,8 @@ export interface RaftState {
   /** `silent`: it may be running, but these are its last known values. */
   readonly process: "running" | "silent" | "down";
   readonly persistent: PersistentState | null;
+  /** Set if nothing shows that a dead node has kept its state, or can start again. */
+  readonly diskProblem?: "deleted" | "unreadable" | undefined;
   /** For a node that is down, what it had last. Null if that is not known. */
   readonly volatile: VolatileState | null;
   /** Set if the running process began with a log from an earlier one. */
@@ -96,10 +98,12 @@ function blockLines({ heading, rows }: Block): string[] {
   return lines.map((line) => padOrTruncate(line, width));
 }
 
-function diskBlock({ process, persistent }: RaftState): Block {
-  const heading = { running: "ON DISK", silent: "ON DISK: last seen", down: "ON DISK: kept" }[
-    process
-  ];
+function diskBlock({ process, persistent, diskProblem }: RaftState): Block {
+  const heading = {
+    running: "ON DISK",
+    silent: "ON DISK: last seen",
+    down: `ON DISK: ${diskProblem ?? "kept"}`,
+  }[process];
   if (persistent === null) {
     return { heading, rows: ["currentTerm", "votedFor", "log"].map((name) => [name, "?"]) };
   }
@@ -149,7 +153,9 @@ function leaderBlock({ process, volatile }: RaftState): Block {
   return { heading, rows };
 }
 
-function recoverySentence({ process, persistent, volatile, restart }: RaftState): string[] {
+function recoverySentence(state: RaftState): string[] {
+  const { process, persistent, diskProblem, volatile, restart } = state;
+  if (diskProblem !== undefined) return [];
   if (process === "down") {
     const saved = persistent?.savedCommitIndex;
     return [
