@@ -182,7 +182,9 @@ describe("the dashboard shows events in causal order", () => {
       return printed.splice(0);
     };
     cluster.report();
-    cluster.events("n1", [eventOf(1, "voted", { details: { candidateId: "n2", term: 7 } })]);
+    cluster.events("n1", [
+      eventOf(1, "voted", { kind: "voteGranted", details: { candidateId: "n2", term: 7 } }),
+    ]);
     assert.deepEqual(after(2_000), []);
     assert.match(after(3_000).join("\n"), /n1 voted\n.* = cluster /u);
   });
