@@ -27,6 +27,7 @@ const DAEMON_VARIABLES = [...Object.keys(SETTINGS), "config"].map(variableName);
 /** Names of other programs that the manual mentions. */
 const THIRD_PARTY_NAMES = {
   node: [
+    "--enable-source-maps",
     "--import",
     "--conditions",
     "--expose-gc",
@@ -37,7 +38,7 @@ const THIRD_PARTY_NAMES = {
   profiling: ["--perf-basic-prof", "--interpreted-frames-native-stack", "--no-children"],
   npm: ["--allow-git", "--ignore-scripts", "--include", "--omit"],
   pnpm: ["--filter"],
-  esbuild: ["--banner", "--bundle", "--external", "--outfile", "--platform"],
+  esbuild: ["--banner", "--bundle", "--external", "--outfile", "--platform", "--sourcemap"],
   etcdctl: ["--cacert", "--cert", "--cluster", "--dial-timeout", "--key", "--peer-urls"],
   deployment: ["--build", "--format", "--from-file", "--now", "--pull", "--rm"],
   // The changelog names it.
