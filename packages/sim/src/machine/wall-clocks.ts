@@ -42,7 +42,7 @@ export class WallClocks {
   }
 
   /** No request names a time before the run began, so such a time comes from a clock that is behind. */
-  checkExpiry({ key }: ModelRecord, expiresAtMs: number): void {
+  checkExpiry({ key }: Pick<ModelRecord, "key">, expiresAtMs: number): void {
     requireInvariant(
       expiresAtMs >= WALL_EPOCH_MS && expiresAtMs <= this.trueMs + SLACK_MS,
       "Leases Last",
