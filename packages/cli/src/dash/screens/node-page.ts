@@ -102,16 +102,33 @@ function detailLines({ status, isStale, unavailabilityNote }: NodeRow): string[]
 
 /** One line for the peers that are well, and one for each other peer. */
 function peerLines({ peers }: NodeStatus): string[] {
-  const roundTrips = peers
-    .filter((peer) => troubleOf(peer) === null)
-    .map(({ id, roundTripMs }) => `${id} ${compactLatency(roundTripMs)} ms`);
+  const well = peers.filter((peer) => troubleOf(peer) === null);
+  const roundTrips = well.map(({ id, roundTripMs }) => `${id} ${compactLatency(roundTripMs)} ms`);
+  // Last, so that a narrow screen cuts these.
+  const figures = [
+    ...listFigures(
+      "in flight",
+      well.map(({ inFlightEntries }) => inFlightEntries),
+    ),
+    ...listFigures(
+      "ms since contact",
+      well.map(({ lastContactMs }) => lastContactMs),
+    ),
+  ];
   const byTrouble = Map.groupBy(peers, troubleOf);
   return [
-    ...(roundTrips.length === 0 ? [] : [`peers   ${roundTrips.join(" · ")}`]),
+    ...(roundTrips.length === 0 ? [] : [`peers   ${[...roundTrips, ...figures].join(" · ")}`]),
     ...[...byTrouble].flatMap(([trouble, group]) =>
       trouble === null ? [] : `peers   ${group.map(({ id }) => id).join(" ")}: ${trouble}`,
     ),
   ];
+}
+
+/** One figure for each peer, in their order. Nothing if the node knows none. */
+function listFigures(label: string, figures: readonly (number | null)[]): string[] {
+  if (figures.every((figure) => figure === null)) return [];
+  const texts = figures.map((figure) => (figure === null ? "-" : Math.round(figure)));
+  return [`${label}: ${texts.join(" ")}`];
 }
 
 function troubleOf(peer: PeerStatus): string | null {
