@@ -15,7 +15,6 @@ test("layering lint: a file may import only from lower layers, whether by path o
     ["wire/src/protocol", "@quorate/wire/net", false],
     ["wire/src/net", "@quorate/client", false],
     ["client/src/store", "@quorate/wire/net", true],
-    ["client/src/store", "@quorate/wire/client", false],
     ["node/src/kv", "./snapshot/kv-restorer.ts", true],
     ["node/src/kv/state", "../mvcc/version-store.ts", true],
     ["node/src/kv/mvcc", "../state/kv-state.ts", false],

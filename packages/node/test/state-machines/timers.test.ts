@@ -97,7 +97,8 @@ for (const fault of ["throws", "missing"] as const) {
     await cluster.restart(cluster.hosts, { ring: fault });
     // It runs after 5 s, and again 1, 3, 7 and 15 s later.
     await scene.runFor(25_000);
-    assert.deepEqual(activityOf(cluster), {
+    const { moduleHash: _, ...activity } = activityOf(cluster) ?? assert.fail();
+    assert.deepEqual(activity, {
       timers: 1,
       postponedTimers: 1,
       overdueMs: 0,
