@@ -2,7 +2,6 @@ import type { ModuleVersions } from "../../handlers/parent/module-versions.ts";
 import { MachineActivity } from "../../handlers/parent/machine-activity.ts";
 import type { LoggedMachine } from "../../kv/machine/logged-machine.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
-import { assert } from "../../raft/index.ts";
 
 /** What a node has only if its module uses `defineStateMachine`. */
 export interface StateMachineParts {
@@ -16,7 +15,6 @@ export function stateMachinePartsOf(
   { machine }: KvStateMachine,
   processes: ModuleVersions | undefined,
 ): StateMachineParts | null {
-  if (machine === null) return null;
-  assert(processes !== undefined, "a state machine needs the processes of its handlers");
+  if (machine === null || processes === undefined) return null;
   return { machine, processes, activity: new MachineActivity() };
 }
