@@ -213,7 +213,7 @@ test("expiry times: an older format takes their ids for leases, and such a lease
   putAt(old, NOON, "b");
   for (const store of [copyOf(old), old]) {
     store.apply(maintenance(NOON));
-    assert.equal(store.machine.leaseKeys(leaseId).length, 2);
+    assert.deepEqual([store.machine.keyCount, store.machine.leaseKeys(leaseId).length], [2, 2]);
     assert.equal(store.machine.read(bytes("a"))?.expiresAtMs, undefined);
     store.apply({ kind: "leaseRevoke", leaseId });
     assert.equal(store.machine.keyCount, 0);
