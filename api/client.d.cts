@@ -1414,6 +1414,22 @@ declare const NODE_EVENT_KINDS: readonly [
   "adminRequest",
   "login",
   "loginFailed",
+  "storeNearlyFull",
+  "storeFull",
+  "storeHasSpace",
+  "writesBlocked",
+  "writesResumed",
+  "filesLost",
+  "snapshotLost",
+  "snapshotRepaired",
+  "stateDiverged",
+  "stateMatches",
+  "snapshotRejected",
+  "diskFaultInjected",
+  "diskFaultCleared",
+  "networkFaultInjected",
+  "networkFaultCleared",
+  "crashInjected",
 ];
 interface NodeEvent extends Of<typeof EVENT> {}
 type NodeEventKind = (typeof NODE_EVENT_KINDS)[number];

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { inspect } from "node:util";
 
-import { ACCESS_CAPABILITY } from "@quorate/wire";
 import { QuorateClient, type QuorateClientOptions, RequestError } from "@quorate/client/lib";
 import { type ClusterKey, createClusterKey, issueNodeCertificate } from "@quorate/wire/pki";
 import { GENEROUS_TIMEOUT_MS, steppedPlatform } from "../../testkit/src/manual-time.ts";
@@ -22,7 +21,6 @@ async function clusterOf(t: TestContext, ...keys: (ClusterKey | null)[]): Promis
       const material = await issueNodeCertificate(clusterKey, { name: node.id });
       node.security = { clusterId: "c1", material: () => material };
     }
-    node.capabilities = ["etcd-store", ACCESS_CAPABILITY];
     node.react = (request) => {
       const { requestId } = request;
       if (request.type !== "Authenticate") return cluster.answer(node, request);

@@ -12,7 +12,6 @@ import {
   type RequestEndMessage,
   type RequestRetryMessage,
 } from "@quorate/client/lib";
-import { ACCESS_CAPABILITY } from "@quorate/wire";
 import { createClusterKey, issueNodeCertificate } from "@quorate/wire/pki";
 import { SeededRandom } from "@quorate/wire/random";
 import { steppedPlatform, until } from "../../testkit/src/manual-time.ts";
@@ -186,7 +185,6 @@ test(
     const node = new ScriptedNode("n1");
     const group = new ScriptedCluster([node]);
     node.security = { clusterId: "c1", material: () => material };
-    node.capabilities = ["etcd-store", ACCESS_CAPABILITY];
     node.react = (request, connection) => {
       const { requestId, type } = request;
       const codes = ["overloaded", "invalid", "permissionDenied", "unauthenticated"] as const;

@@ -33,15 +33,16 @@ const RELEASE_COMMITS = {
   "2fecefa72": "2fecefa72f531138a0cbdc098a8d1cc48d75c959",
   "75fef5c23": "75fef5c235d3620eeab145d57a3f44b6d121dc0c",
   aae11c5d9: "aae11c5d9e228b596dc07c8478cf3db7a7ea8395",
+  a3623f274: "a3623f274d65ab8cd27dc5a21edb505d517262fe",
 } as const;
 
 export type Release = keyof typeof RELEASE_COMMITS;
 
-/** Version 0.10, the oldest release that the current code talks to. */
-export const PREVIOUS_RELEASE: Release = "aae11c5d9";
+/** Version 0.11, the oldest release that the current code talks to. */
+export const PREVIOUS_RELEASE: Release = "a3623f274";
 
 /** The last release that the current code refuses. */
-export const UNSUPPORTED_RELEASE: Release = "75fef5c23";
+export const UNSUPPORTED_RELEASE: Release = "aae11c5d9";
 
 /** Every release, oldest first. */
 export const RELEASES = Object.keys(RELEASE_COMMITS) as readonly Release[];

@@ -124,7 +124,7 @@ export const EXPIRY_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "draft-keeps-sharing-leases-after-the-upgrade",
     file: "packages/node/src/service/state-machine/write-order.ts",
-    find: 'this.hasExpiryTimes !== hasFeature(store, "expiryTimes")',
+    find: 'this.hasExpiryTimes !== hasFeature(this.#node.store, "expiryTimes")',
     replace: "false",
     test: HANDLERS,
   },

@@ -1,5 +1,5 @@
-import type { EventSeverity, NodeEvent, EventName, NodeId } from "@quorate/wire";
-import { decodeEventName } from "@quorate/wire";
+import type { EventSeverity, NodeEvent, NodeEventKind, NodeId } from "@quorate/wire";
+import { kindOfEvent } from "@quorate/wire";
 import { inCausalOrder, type EventOrigin } from "../cluster/events/causal-order.ts";
 import { causalLinks } from "../cluster/events/event-causes.ts";
 
@@ -61,7 +61,7 @@ export interface FeedLine extends FeedNote {
   /** The index range of a commit line; null for other lines. */
   readonly committedRange: { readonly from: number; readonly to: number } | null;
   /** Null for the dashboard's own notes. */
-  readonly kind: EventName | null;
+  readonly kind: NodeEventKind | null;
   /** The node's report. Absent for the dashboard's own notes. */
   readonly event?: NodeEvent | undefined;
   /**
@@ -179,7 +179,7 @@ export function insertBackdatedNote(
 
 function createLine(reporter: Reporter, event: NodeEvent, atMs: number): UnnumberedLine {
   const { severity, text } = event;
-  const kind = decodeEventName(event);
+  const kind = kindOfEvent(event);
   const origin = { ...reporter, ...causalLinks(reporter.node, event) };
   const defaults = { atMs, receivedMs: atMs, occurrenceCount: 1, committedRange: null };
   return { ...defaults, subject: reporter.node, severity, text, kind, origin, event };

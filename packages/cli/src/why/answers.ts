@@ -1,7 +1,7 @@
 import type { LogIndex, NodeEvent, NodeEventKind, NodeId, NodeStatus } from "@quorate/wire";
 import {
   countsStateMachine,
-  decodeEventName,
+  kindOfEvent,
   describeStateSize,
   isSlow,
   pacedMs,
@@ -311,7 +311,7 @@ export function whySlow(evidence: Evidence, nowMs: number): Answer {
     verdict: causes.length > 0 ? latencyText : `${latencyText} ${noCauseText}`,
     causes,
     facts: recentEvents
-      .filter((event) => decodeEventName(event) === "persistSlow")
+      .filter((event) => kindOfEvent(event) === "persistSlow")
       .toSorted((a, b) => a.wallMs - b.wallMs)
       .slice(-FACTS_PER_NODE)
       .map(({ id, text }) => `${id} ${text}`),

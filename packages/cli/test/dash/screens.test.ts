@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { describe, it, type TestContext } from "node:test";
 import { stripVTControlCharacters } from "node:util";
-import { encodeEventName } from "@quorate/wire";
 import { widthOf } from "../../src/dash/text/format.ts";
 import { NO_LOOKUPS } from "../../src/dash/controls/lookups.ts";
 import { mouseTargets } from "../../src/dash/controls/mouse.ts";
@@ -128,16 +127,21 @@ describe("dashboard screens: a cluster under load", () => {
     assert.match(screen(), /│.*leads term 7.*\n.*found n1/u);
   });
 
-  it("dashboard: an event about lost data files is not merged with the slow-disk events before it", () => {
-    const { cluster, screen } = SITUATIONS.healthy();
-    const names = ["persistSlow", "persistSlow", "filesLost"] as const;
-    cluster.events(
-      "n1",
-      names.map((name, at) => eventOf(at + 1, `${name} ${at}`, encodeEventName(name, {}))),
-    );
-    cluster.pass(250);
-    assert.match(screen(), /persistSlow 0 \(\+1 similar\).*\n.*filesLost/u);
-  });
+  for (const [release, filesLost] of [
+    ["this release", { kind: "filesLost" }],
+    ["0.11", { kind: "persistSlow", details: { eventName: "filesLost" } }],
+  ] as const) {
+    it(`dashboard: an event of ${release} about lost data files is not merged with the slow-disk events before it`, () => {
+      const { cluster, screen } = SITUATIONS.healthy();
+      cluster.events("n1", [
+        eventOf(1, "slow 1", { kind: "persistSlow" }),
+        eventOf(2, "slow 2", { kind: "persistSlow" }),
+        eventOf(3, "lost its files", filesLost),
+      ]);
+      cluster.pass(250);
+      assert.match(screen(), /slow 1 \(\+1 similar\).*\n.*lost its files/u);
+    });
+  }
 
   it("the dashboard's keys page shows 'loading' until the keys have been fetched", () => {
     const lookups = { ...NO_LOOKUPS, nodeId: "n1", entries: [] };

@@ -117,7 +117,7 @@ testWithRelease(
 
 testWithRelease(
   PREVIOUS_RELEASE,
-  "a state machine with timers under load is upgraded, rolled back, upgraded for good, and then reads keys",
+  "a state machine with timers and TTLs under load is upgraded, rolled back, upgraded for good, and reloaded",
   async (t, released) => {
     const app = join(temporaryFolder(t), "tickets.mjs");
     const writeModule = (libraryUrl: string, newCommands = ""): void =>
@@ -127,7 +127,7 @@ testWithRelease(
         export default defineStateMachine({ tickets: new Map(), rung: [], padding: "" }, { keyPrefixes: ["rung/"] })
           .command("ring", Number, ({ rung }, owner, { put }) => {
             rung.push(owner);
-            put("rung/" + owner, "");
+            put("rung/" + owner, "", { ttlMs: 3_600_000 });
           })
           .command("take", Number, ({ tickets }, owner, { schedule, timeMs }) => {
             schedule(String(owner), timeMs + (owner % 2) * 500, "ring", owner);
@@ -152,7 +152,7 @@ testWithRelease(
       const client = count % 2 === 0 ? oldClient : newClient;
       const [ticket] = await Promise.all([
         client.application().apply("take", count),
-        client.put(PREFIX + count, String(count)),
+        client.put(PREFIX + count, String(count), { ttlMs: 3_600_000 }),
       ]);
       // A lost or repeated command would shift every later ticket.
       assert.equal(ticket, count + 1);
@@ -187,7 +187,7 @@ testWithRelease(
       library,
       `.command("note", (_, __, { get, put }) => put("rung/note", get("rung/0") ?? "lost", { ttlMs: 3_600_000 }))`,
     );
-    for (const node of site.nodes) await site.restart(node, QUORATED, writer);
+    await site.succeed("reload");
     await oldClient.application().apply("note");
     const [note] = (await oldClient.list("rung/note")).kvs;
     assert.ok(note?.text() === "" && note.lease !== null);

@@ -263,7 +263,7 @@ async function upgradeOldLocalCluster(t: TestContext, programs: ReleasedPrograms
   for (const command of [["get", "colour"], ["status"]]) {
     const { code, printed } = await run(TODAY, stateHome, [...command, "--timeout", "1s"]);
     assert.notEqual(code, 0);
-    assert.match(printed, /runs version 0\.9\.0.*upgrade every node to 0\.10 first/su);
+    assert.match(printed, /runs version 0\.10\.0.*upgrade every node to 0\.11 first/su);
   }
   for (const command of ["down", "up"]) {
     const { code, printed } = await run(TODAY, stateHome, [command]);

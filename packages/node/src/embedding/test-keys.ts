@@ -18,7 +18,7 @@ export class TestKeys {
   readonly readKeys = (reads: readonly KeyRead[]): KeyAnswer => {
     const { versions, revision } = this.#state;
     const remainingMsOf = (version: number): number => versions.expiryOf(version) - this.#timeMs;
-    return answerReads(versions, reads, { revision, listsLeasedKeys: false, remainingMsOf });
+    return answerReads(versions, reads, { revision, remainingMsOf });
   };
 
   /** @param key A byte string. */

@@ -186,28 +186,17 @@ test("command TTLs: a lease that is full, or is somebody else's, leads on to ano
 });
 
 interface BatchOptions extends Partial<CallBatch> {
-  readonly mayUseLeases?: boolean;
   readonly runner?: BatchRunner;
 }
 
-/** Runs one batch on a store of 1000 keys, of which `k/leased` has a lease. */
-function runBatch(
-  instance: unknown,
-  calls: Uint8Array[],
-  { mayUseLeases = true, runner, ...more }: BatchOptions = {},
-) {
+/** Runs one batch on a store of 1000 keys. */
+function runBatch(instance: unknown, calls: Uint8Array[], { runner, ...more }: BatchOptions = {}) {
   const state = new KvState();
   for (let n = 0; n < 1000; n++) {
-    applyCommandWrites(state, [
-      [
-        Buffer.from(`k/${n === 0 ? "leased" : n}`),
-        Buffer.from(String(n)),
-        n === 0 ? { ttlMs: 5000 } : null,
-      ],
-    ]);
+    applyCommandWrites(state, [[Buffer.from(`k/${n}`), Buffer.from(String(n)), null]]);
   }
   const trips: (readonly KeyRead[])[] = [];
-  const draft = { barrierIndex: 1, nextBase: 1, appliedBase: 1, mayUseLeases };
+  const draft = { barrierIndex: 1, nextBase: 1, appliedBase: 1 };
   const result = (runner ?? new BatchRunner(stateMachineCodeOf(instance) ?? assert.fail())).run({
     kind: "command",
     image: packData([[], {}]),
@@ -225,7 +214,6 @@ function runBatch(
       trips.push(reads),
       answerReads(state.versions, reads, {
         revision: state.revision,
-        listsLeasedKeys: !mayUseLeases,
         remainingMsOf: () => 5000,
       })
     ),
@@ -342,7 +330,7 @@ test("key reads: a range passes deleted keys with the same work in both directio
     if (!isKept(n)) applyCommandWrites(state, [[keyOf(n), null, null]]);
   }
   const scan = (limit: number) => {
-    const point = { revision: state.revision, listsLeasedKeys: false, remainingMsOf: () => 0 };
+    const point = { revision: state.revision, remainingMsOf: () => 0 };
     const workBefore = state.versions.work;
     const numbers: number[] = [];
     for (let read: KeyRead | null = ["k/", "k0", limit]; read !== null;) {
@@ -398,27 +386,6 @@ test("key reads: a loop that passes over unreadable keys also ends while the bat
   );
   const calls = [10, 20, 30].map((first) => encodeTypedCall("findFree", first));
   assert.deepEqual([runBatch(definition(), calls).replies, longestCount], [[10, 20, 30], 1]);
-});
-
-test("key reads: before data format 15, a command can neither read a leased key nor give a TTL", () => {
-  const steps: Step[] = [
-    ["get", "k/leased"],
-    ["range", { prefix: "k/l" }],
-    ["put", "k/a", "", { ttlMs: 5000 }],
-    ["get", "k/1"],
-  ];
-  const calls = steps.map((step) => encodeTypedCall("steps", [step]));
-  const failures = (mayUseLeases: boolean) =>
-    runBatch(keysMachine(), calls, { mayUseLeases }).replies.map((reply) =>
-      String(reply).includes("finish-upgrade"),
-    );
-  assert.deepEqual(
-    [failures(false), failures(true)],
-    [
-      [true, true, true, false],
-      [false, false, false, false],
-    ],
-  );
 });
 
 test("key reads: a module whose prefixes the node has not loaded cannot use them", () => {

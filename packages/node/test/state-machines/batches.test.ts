@@ -4,6 +4,7 @@ import { defineStateMachine } from "@quorate/client/lib";
 import { type ClientReply, encodeTypedCall } from "@quorate/wire";
 import { Deployment } from "../../../sim/src/applications/deployment.ts";
 import { loadSimMachine } from "../../../sim/src/state-machines/sim-handler-processes.ts";
+import { BASE_LEVEL, formatNumberOfLevel } from "../../src/kv/primitives/features.ts";
 import { decodeCommand } from "../../src/kv/commands/command-codec.ts";
 import { script } from "../server/test-node.ts";
 import { contextOf } from "../service/context-of.ts";
@@ -23,7 +24,7 @@ const DEFINITION = defineStateMachine({ indexes: [] as number[] }, { keyPrefixes
 
 const oneTo = (count: number): number[] => Array.from({ length: count }, (_, at) => at + 1);
 
-/** With `isHeld`, the cluster begins as one of the previous release does, at store level 13. */
+/** With `isHeld`, the cluster begins as one of the previous release does. */
 async function start(scene: Scene, isHeld = false) {
   /** By log index, how many commands each shared entry has. */
   const shared = new Map<number, number>();
@@ -45,7 +46,9 @@ async function start(scene: Scene, isHeld = false) {
     await scene.runUntil(() => cluster.servers.every((one) => one.servingNode !== null), 1000),
   );
   for (const { servingNode } of isHeld ? cluster.servers : []) {
-    script(servingNode?.assembly.roster ?? assert.fail(), { commonSupportedLevel: () => 13 });
+    script(servingNode?.assembly.roster ?? assert.fail(), {
+      commonSupportedLevel: () => BASE_LEVEL,
+    });
   }
   const { client } = scene.program("app", { endpoints: cluster.endpoints, timeoutMs: 30_000 });
   const machine = client.application();
@@ -57,7 +60,7 @@ async function start(scene: Scene, isHeld = false) {
   return { cluster, client, shared, hooks, apply, note, indexes };
 }
 
-test("shared outcomes: none under the hold, and the index grows through the upgrade and across leaders", async (scene) => {
+test("shared outcomes: the index grows under the hold, through the upgrade and across leaders", async (scene) => {
   const { cluster, client, shared, note, indexes } = await start(scene, true);
   const noteAroundFailover = async (): Promise<void> => {
     await note(100);
@@ -73,12 +76,12 @@ test("shared outcomes: none under the hold, and the index grows through the upgr
   cluster.stop();
   cluster.start();
   await scene.runFor(3000);
-  assert.deepEqual([cluster.leader?.status()?.format, shared.size], [14, 0]);
+  assert.equal(cluster.leader?.status()?.format, formatNumberOfLevel(BASE_LEVEL));
 
   // The upgrade falls among commands that are in flight.
   const finishing = client.finishUpgrade();
   await note(300);
-  assert.equal((await scene.until(finishing)).previousFormat, 14);
+  assert.equal((await scene.until(finishing)).previousFormat, formatNumberOfLevel(BASE_LEVEL));
   await noteAroundFailover();
   assert.ok(Math.max(...shared.values()) > 10);
   const all = await indexes();

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { op } from "@quorate/client/lib";
 import { NODE_DEFAULTS } from "../../../sim/src/machine/node-settings.ts";
+import { BASE_LEVEL } from "../../src/kv/primitives/features.ts";
 import { DEFAULT_STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
 import { drawSteps, SLOW_MS, startKeysCluster, type Step } from "./keys-cluster.ts";
 import { test } from "../applications/scene.ts";
@@ -157,42 +158,6 @@ test("command TTLs: a key ends on time, outlives its leader, and loses its TTL b
   }
 });
 
-test("key reads: a held cluster orders reads of plain keys, and takes leases and TTLs once its upgrade is finished", async (scene) => {
-  const { app, client, connect, run, read, leader } = await startKeysCluster(scene, {
-    heldAtLevel: 13,
-  });
-  const before = leader();
-  assert.deepEqual([before.status().format, before.status().isUpgradeHeld], [14, true]);
-  await scene.until(client.put("k/leased", "x", { ttlMs: 60_000 }));
-  await scene.until(client.put("k/plain", "old"));
-  const slow = app.apply("slow", [
-    ["get", "k/plain"],
-    ["put", "k/plain", "command"],
-  ]);
-  await scene.runFor(100);
-  await scene.until(connect("rival").put("k/plain", "client"));
-  assert.deepEqual(await scene.until(slow), ["old", "undefined"]);
-  assert.deepEqual(await run(["range", { prefix: "k/p" }]), ["k/plain,client"]);
-
-  const steps: Step[] = [
-    ["get", "k/leased"],
-    ["range", { prefix: "k/l" }],
-    ["put", "k/brief", "x", { ttlMs: 2000 }],
-  ];
-  for (const step of steps) {
-    await assert.rejects(run(step), /only in data format 15: .* quorate finish-upgrade/u);
-  }
-  assert.equal(await scene.until(app.query("value", "k/leased")), "x");
-  assert.equal(await read("k/brief"), undefined);
-
-  await scene.until(client.finishUpgrade());
-  assert.deepEqual(await run(...steps), ["x", "k/leased,x", "undefined"]);
-  assert.equal(await read("k/brief"), "x");
-  await scene.runFor(2000 + PROMPT_MS);
-  assert.equal(await read("k/brief"), undefined);
-  assert.equal(leader(), before);
-});
-
 const KEEP = { keepTtl: true };
 
 test("command TTLs: keepTtl and expiresInMs see writes in flight, and a client's time or lease", async (scene) => {
@@ -228,7 +193,7 @@ test("command TTLs: keepTtl and expiresInMs see writes in flight, and a client's
 });
 
 test("command TTLs: while data format 15 is held, they share leases, and keepTtl waits for the finish", async (scene) => {
-  const { client, run, read, leader } = await startKeysCluster(scene, { heldAtLevel: 14 });
+  const { client, run, read, leader } = await startKeysCluster(scene, { heldAtLevel: BASE_LEVEL });
   const put = (key: string): Step => ["put", key, "x", { ttlMs: 20_000 }];
   assert.deepEqual(await run(put("k/old"), ["expiresInMs", "k/old"]), ["undefined", "20000"]);
   await assert.rejects(run(["put", "k/old", "y", KEEP]), /data format 16: .* finish-upgrade/u);

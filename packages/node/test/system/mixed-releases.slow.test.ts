@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { writeFileSync } from "node:fs";
 import { test } from "node:test";
-import { QuorateClient } from "@quorate/client/lib";
+import { QuorateClient, reloadModule } from "@quorate/client/lib";
 import type { Daemon } from "@quorate/testkit/daemon";
 import { Daemons } from "@quorate/testkit/daemons";
 import { GENEROUS_MS, until } from "@quorate/testkit/eventually";
@@ -39,6 +39,13 @@ async function assertFormat(cluster: Daemons, nodes: readonly Daemon[], format: 
 
 function waitForLine(node: Daemon, pattern: RegExp): Promise<unknown> {
   return node.waitForLog(({ msg }) => pattern.test(String(msg)));
+}
+
+async function makeLeader(cluster: Daemons, node: Daemon): Promise<void> {
+  await until(`${node.id} as the leader`, async () => {
+    await cluster.client.moveLeader(node.id, WAIT).catch(() => null);
+    return (await cluster.waitForLeader()) === node;
+  });
 }
 
 test("a majority of a new cluster gets the newest format and runs a state machine, even with the hold", async (t) => {
@@ -117,6 +124,78 @@ testWithRelease(
 );
 
 testWithRelease(
+  PREVIOUS_RELEASE,
+  "a mixed cluster gives TTLs leases and refuses a reload, whoever leads, and the finish keeps those TTLs",
+  async (t, released) => {
+    const app = join(temporaryFolder(t), "notes.mjs");
+    const writeModule = (libraryUrl: string, version: number): void =>
+      writeFileSync(
+        app,
+        `import { defineStateMachine } from ${JSON.stringify(libraryUrl)};
+        export default defineStateMachine({}, { keyPrefixes: ["command/"] })
+          .command("put", (input) => input, (_, [key, options], { put }) => put("command/" + key, "", options))
+          .command("version", () => ${version});`,
+      );
+    writeModule(released.clientModule, 1);
+    const cluster = await Daemons.prepare(t, { ...HELD, flags: [`--app=${app}`] });
+    const { nodes, client } = cluster;
+    for (const node of nodes) found(node, released.quorated);
+    await assertFormat(cluster, nodes, PREVIOUS);
+    const upgrade = async (node: Daemon): Promise<void> => {
+      await node.terminate("SIGTERM");
+      node.launch({ program: QUORATED });
+      await assertFormat(cluster, nodes, PREVIOUS);
+    };
+    const apply = (name: string, argument?: unknown) =>
+      client.application().apply(name, argument, WAIT);
+    const putBoth = async (name: string, ttlMs: number): Promise<string[]> => {
+      await client.put(`client/${name}`, "", { ttlMs, ...WAIT });
+      await apply("put", [name, { ttlMs }]);
+      return [`client/${name}`, `command/${name}`];
+    };
+    const recordOf = async (key: string) => (await client.list(key, WAIT)).kvs[0];
+
+    await upgrade(cluster.node("n1"));
+    const lastingKeys: string[] = [];
+    const useTtlsUnder = async (leader: Daemon): Promise<void> => {
+      await makeLeader(cluster, leader);
+      lastingKeys.push(...(await putBoth(`lasting-${leader.id}`, 600_000)));
+      for (const key of await putBoth(`brief-${leader.id}`, 2000)) {
+        await until(`the end of ${key}`, async () => (await recordOf(key)) === undefined);
+      }
+    };
+    const reload = () => reloadModule(client, GENEROUS_MS);
+    await useTtlsUnder(cluster.node("n1"));
+    const [own, ...others] = await reload();
+    assert.equal(own?.result, "loaded");
+    for (const { problem } of others) assert.match(String(problem), /runs an older version/u);
+    await useTtlsUnder(cluster.node("n2"));
+    await assert.rejects(reload(), { code: "notUpgraded" });
+    const statuses = await cluster.waitForConvergence();
+    assert.equal(new Set(statuses.map(({ stateHash }) => stateHash)).size, 1);
+
+    // A reload needs every member's program, and not the new format.
+    for (const id of ["n2", "n3"]) await upgrade(cluster.node(id));
+    writeModule(import.meta.resolve("@quorate/client/lib"), 2);
+    await reload();
+    assert.equal(await apply("version"), 2);
+    const keep = ["lasting-n1", { keepTtl: true }];
+    await assert.rejects(apply("put", keep), /keepTtl needs data format.*finish-upgrade/u);
+
+    await client.finishUpgrade(WAIT);
+    await assertFormat(cluster, nodes, NEWEST);
+    await apply("put", keep);
+    for (const key of lastingKeys) {
+      assert.equal((await recordOf(key))?.expiresAtMs, undefined, key);
+      assert.ok(Number(await client.expiresInMs(key, WAIT)) < Infinity, key);
+    }
+    for (const key of await putBoth("new", 600_000)) {
+      assert.equal(typeof (await recordOf(key))?.expiresAtMs, "number", key);
+    }
+  },
+);
+
+testWithRelease(
   UNSUPPORTED_RELEASE,
   "nodes and clients refuse it with the step to take, after which it joins",
   async (t, { quorated }) => {
@@ -125,7 +204,7 @@ testWithRelease(
     found(today);
     found(old, quorated);
     const refusal =
-      /n2 runs version 0\.9\.0.*upgrade every node to 0\.10 first, or stop all nodes/u;
+      /n2 runs version 0\.10\.0.*upgrade every node to 0\.11 first, or stop all nodes/u;
     await Promise.all([waitForLine(today, refusal), waitForLine(old, refusal)]);
     assert.equal((await cluster.waitForStatus(today)).lastLogIndex, 0);
     await using client = new QuorateClient({ endpoints: [old.address], timeoutMs: 1000 });
@@ -158,10 +237,7 @@ testWithRelease(
     for (const [at, node] of nodes.entries()) {
       await node.terminate("SIGTERM");
       node.launch({ program: QUORATED });
-      await until(`${node.id} as the leader`, async () => {
-        await cluster.client.moveLeader(node.id, WAIT).catch(() => null);
-        return (await cluster.waitForLeader()) === node;
-      });
+      await makeLeader(cluster, node);
       assert.equal(await cluster.client.increment("count", WAIT), at + 1);
       await assertFormat(cluster, nodes, PREVIOUS);
     }
@@ -177,5 +253,5 @@ testWithRelease(UNSUPPORTED_RELEASE, "a module with its library is refused", asy
     `import { defineStateMachine } from ${JSON.stringify(old.clientModule)};
     export default defineStateMachine({ count: 0 }).command("add", (state) => ++state.count);`,
   );
-  await assert.rejects(loadApplication(app), /older than 0\.10.*bundle the module again/u);
+  await assert.rejects(loadApplication(app), /older than 0\.11.*bundle the module again/u);
 });

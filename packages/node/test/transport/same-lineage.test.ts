@@ -117,14 +117,14 @@ test("admission: a member that does not support the store's format version is re
   assert.deepEqual(codesAt(12), ["protocolVersion", null]);
 });
 
-test("admission: a release before 0.10 is refused, even by a node without data", () => {
+test("admission: a release before 0.11 is refused, even by a node without data", () => {
   for (const own of [WITH_ORIGIN, { ...WITHOUT_ORIGIN, isEmpty: true }]) {
     const codeFor = (softwareVersion: string): string | null =>
       codeOf(own, peer("n2", { origin: "ours", softwareVersion }));
-    for (const version of ["0.1.0", "0.7.0", "0.9.12"]) {
+    for (const version of ["0.1.0", "0.9.0", "0.10.12"]) {
       assert.equal(codeFor(version), "protocolVersion", version);
     }
-    for (const version of ["0.10.0-rc.1", "0.10.0", "1.0.0"]) {
+    for (const version of ["0.11.0-rc.1", "0.11.0", "1.0.0"]) {
       assert.equal(codeFor(version), null, version);
     }
   }

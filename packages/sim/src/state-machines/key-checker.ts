@@ -71,7 +71,7 @@ export class KeyChecker {
     }
     for (const [revision, events] of Map.groupBy(this.#unchecked, ({ kv }) => kv.modRevision)) {
       assert(revision === this.#moments.length, `the changes before ${revision} are missing`);
-      this.#addRevision(events, store);
+      this.#addRevision(events);
       if (result?.kind === "maintained") this.#coverage.add("sharedKeysExpired");
     }
     this.#unchecked = [];
@@ -117,7 +117,7 @@ export class KeyChecker {
     return keys.size;
   }
 
-  #addRevision(events: readonly WatchEvent[], store: KvStateMachine): void {
+  #addRevision(events: readonly WatchEvent[]): void {
     const before = this.#moments.length - 1;
     const keys = new Map(this.#at(before).keys);
     let report: KeyReport | undefined;
@@ -135,13 +135,6 @@ export class KeyChecker {
       isDeepStrictEqual(this.#replay(report, before), keys),
       "State Machine Safety",
       () => `revision ${before + 1} has other keys than its command wrote`,
-    );
-    const { value } = report;
-    requireInvariant(
-      hasFeature(store, "commandTtl") ||
-        !keys.values().some((one) => one.isLeased && one.value === value),
-      "State Machine Safety",
-      () => `revision ${before + 1} has a command's TTL, which the previous release cannot apply`,
     );
   }
 

@@ -1,6 +1,5 @@
 import type { CommandHandlerContext } from "@quorate/client/lib";
 import { KEEPS_AFTER_UPGRADE } from "@quorate/node/internal/handlers/calls/held-ttls";
-import { AFTER_UPGRADE } from "@quorate/node/internal/handlers/calls/key-view";
 import type { SeededRandom } from "@quorate/wire/random";
 
 /** Handlers and clients both write the keys under this. They are few, so that most writes conflict. */
@@ -113,8 +112,7 @@ export function runStep(
     else context.delete(step.key);
     return "";
   } catch (error) {
-    const message = error instanceof RangeError ? error.message : "";
-    if (message.endsWith(AFTER_UPGRADE) || message === KEEPS_AFTER_UPGRADE) return NEEDS_UPGRADE;
+    if (error instanceof RangeError && error.message === KEEPS_AFTER_UPGRADE) return NEEDS_UPGRADE;
     throw error;
   }
 }

@@ -7,9 +7,6 @@ import * as t from "./codec/schema.ts";
 import { nameCharacters, passwordBytes } from "./limit-table.ts";
 import type { KeyRange } from "./store.ts";
 
-/** Without it, a node of 0.10 hides audit events and two error codes from a plaintext client. */
-export const ACCESS_CAPABILITY = "access";
-
 /**
  * Roles that always exist and cannot be changed. `root` has every permission. `faults` may monitor
  * the cluster, and inject faults into nodes that run with `--allow-faults`. `application` may send

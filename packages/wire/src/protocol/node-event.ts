@@ -32,6 +32,22 @@ export const NODE_EVENT_KINDS = [
   "adminRequest",
   "login",
   "loginFailed",
+  "storeNearlyFull",
+  "storeFull",
+  "storeHasSpace",
+  "writesBlocked",
+  "writesResumed",
+  "filesLost",
+  "snapshotLost",
+  "snapshotRepaired",
+  "stateDiverged",
+  "stateMatches",
+  "snapshotRejected",
+  "diskFaultInjected",
+  "diskFaultCleared",
+  "networkFaultInjected",
+  "networkFaultCleared",
+  "crashInjected",
 ] as const;
 export type NodeEventKind = (typeof NODE_EVENT_KINDS)[number];
 
@@ -59,6 +75,12 @@ const EVENT = t.map("event", {
   details: t.custom("map", asDetails),
 });
 export const NODE_EVENT: t.Field<NodeEvent> = { ...EVENT, encode: truncateNodeEvent };
+
+/** A node of 0.11 sends some events under another kind, with their own in `details.eventName`. */
+export function kindOfEvent({ kind, details }: Pick<NodeEvent, "kind" | "details">): NodeEventKind {
+  const { eventName } = details;
+  return typeof eventName === "string" ? (eventName as NodeEventKind) : kind;
+}
 
 /** Truncates the texts of `event` to the length that the receiver accepts. */
 function truncateNodeEvent(event: NodeEvent): NodeEvent {

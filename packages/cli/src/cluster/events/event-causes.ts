@@ -5,7 +5,7 @@
  * requires it. So the start of the election is a cause of the vote.
  */
 import type { NodeEvent, NodeId } from "@quorate/wire";
-import { decodeEventName } from "@quorate/wire";
+import { kindOfEvent } from "@quorate/wire";
 
 /** How an event is connected to events on other nodes. Facts are only compared, never parsed. */
 export interface CausalLinks {
@@ -144,7 +144,7 @@ function refusalLinks(node: NodeId, { term: ownTerm, details }: NodeEvent): Caus
 
 function replicationLinks(node: NodeId, { kind, term, details }: NodeEvent): CausalLinks | null {
   const { index, leaderId, to } = details;
-  switch (decodeEventName({ kind, details })) {
+  switch (kindOfEvent({ kind, details })) {
     case "membersChanged": {
       const facts = [`configuration ${term} ${index}`];
       return leaderId === node ? { establishes: facts } : { likelyCauses: facts };
@@ -167,11 +167,14 @@ function lifecycleLinks(node: NodeId, { kind, details }: NodeEvent): CausalLinks
     case "stopping":
       return { establishes: [OBSERVED_FACTS.down(node)] };
     case "peerConnected":
+    case "networkFaultCleared":
       return {
         recurringLikelyCauses: [`started ${peer}`, ...[node, peer].map(OBSERVED_FACTS.rejoined)],
       };
     case "peerDisconnected":
     case "peerRefused":
+    case "networkFaultInjected":
+    case "crashInjected":
       return { recurringLikelyCauses: [OBSERVED_FACTS.down(peer)] };
     default:
       return {};

@@ -191,8 +191,7 @@ export class CallRunner {
     const kind = this.#terms === null ? "query" : "command";
     const errorReply = inexactCallReply(bytes);
     if (errorReply !== null) return () => errorReply;
-    // A module may bundle a library from before `prepare`.
-    return code.prepare?.(kind, bytes) ?? ((invoke) => code.run(kind, bytes, invoke));
+    return code.prepare(kind, bytes);
   }
 
   /** Returns the handler's view of the state. */

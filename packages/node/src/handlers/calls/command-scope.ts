@@ -128,7 +128,7 @@ export class CommandScope {
     const { keyCosts, room } = this.#terms;
     if (this.writes === null || keyCosts === undefined || room.kind === "free") return;
     view.prefetch(this.writes.values.keys());
-    const addedBytes = this.writes.addedBytes(keyCosts.keyMinBytes, (key) => view.peek(key));
+    const addedBytes = this.writes.addedBytes(keyCosts.keyMinBytes, (key) => view.get(key));
     this.#transaction.chargedBytes = Math.ceil(addedBytes / keyCosts.quotaFactor);
   }
 
@@ -185,10 +185,8 @@ export class CommandScope {
 
   #lifetimeFor(option: TtlOption | null): Lifetime | null {
     if (option === null) return null;
-    const { ttlStartMs, draft } = this.#terms;
-    return ttlStartMs === undefined
-      ? heldLifetime(option, draft)
-      : lifetimeFrom(ttlStartMs, option);
+    const { ttlStartMs } = this.#terms;
+    return ttlStartMs === undefined ? heldLifetime(option) : lifetimeFrom(ttlStartMs, option);
   }
 
   #openWrites(): KeyWrites {

@@ -154,9 +154,6 @@ function exactTextOf(key: string): string {
 
 function decode(code: StateMachineCode, key: string, value: string, schema: unknown): unknown {
   if (schema === undefined) return bytesOf(value);
-  if (code.validate === undefined) {
-    throw new TypeError("a schema for a key needs a newer library: bundle the module again");
-  }
   try {
     // The handler may write the value back, so a number that parsing would change is refused.
     const text = textOf(value);

@@ -1,4 +1,3 @@
-import { quoteKey } from "../../kv/machine/byte-strings.ts";
 import type { DraftTerms, ReadKeys } from "../messages/call-batch.ts";
 import type { KeyRead } from "../../kv/machine/handler-reads.ts";
 import type { KeyWrites, Lifetime } from "../../kv/machine/key-writes.ts";
@@ -65,7 +64,6 @@ export class KeyView {
   readonly #pages = new Map<string, Page>();
   /** The time left to those of `#values` that will end. */
   readonly #remainingMs = new Map<string, number>();
-  readonly #leasedKeys = new Set<string>();
   #fetchedBytes = 0;
 
   beginBatch(draft: DraftTerms | undefined, readKeys: ReadKeys): void {
@@ -82,7 +80,6 @@ export class KeyView {
     this.#draft = draft;
     this.#readKeys = readKeys;
     this.#sortedInFlight = null;
-    this.#leasedKeys.clear();
     this.#forgetFetched();
   }
 
@@ -136,14 +133,16 @@ export class KeyView {
         this.#pages.set(id, { pairs, rest: answer.rests[position] ?? null });
       }
     });
-    answer.leasedKeys.forEach((key) => this.#leasedKeys.add(key));
     return true;
   }
 
   get(key: string): string | null {
-    const value = this.peek(key);
-    if (this.#leasedKeys.size > 0 && !this.#inFlight.has(key)) this.#checkLease(key);
-    return value;
+    const written = this.#inFlight.size === 0 ? undefined : this.#inFlight.get(key);
+    if (written !== undefined) return written.value;
+    const fetched = this.#values.get(key);
+    if (fetched !== undefined) return fetched;
+    this.#miss(key);
+    return this.#values.get(key) as string | null;
   }
 
   /** When a key that exists will end. Null if it is permanent. */
@@ -155,22 +154,12 @@ export class KeyView {
     return ttlMs === undefined ? null : { ttlMs };
   }
 
-  /** Saves the trips that {@link peek} would make for each of these. */
+  /** Saves the trips that {@link get} would make for each of these. */
   prefetch(keys: IteratorObject<string>): void {
     const missing = keys
       .filter((key) => !this.#inFlight.has(key) && !this.#values.has(key))
       .toArray();
     if (missing.length > 1) this.fetch(missing);
-  }
-
-  /** For the engine itself, whose decision a lease's end cannot make wrong. */
-  peek(key: string): string | null {
-    const written = this.#inFlight.size === 0 ? undefined : this.#inFlight.get(key);
-    if (written !== undefined) return written.value;
-    const fetched = this.#values.get(key);
-    if (fetched !== undefined) return fetched;
-    this.#miss(key);
-    return this.#values.get(key) as string | null;
   }
 
   /** Merges the store's keys of the range, the writes in flight, and `own`. */
@@ -200,9 +189,9 @@ export class KeyView {
       let value = key === stored.key() ? stored.take() : null;
       const isOwn = key === ownKeys.at(-1);
       if (key === written) {
-        value = this.peek(key);
+        value = this.get(key);
         at += isReverse ? -1 : 1;
-      } else if (!isOwn) this.#checkLease(key);
+      }
       if (isOwn) value = own.get(ownKeys.pop() as string) ?? null;
       if (value !== null) yield [key, value];
     }
@@ -227,12 +216,6 @@ export class KeyView {
     throw NOT_FETCHED;
   }
 
-  #checkLease(key: string): void {
-    // V8 interns a string to look it up, even in an empty Set, which costs more than reading its key.
-    if (this.#leasedKeys.size === 0 || !this.#leasedKeys.has(key)) return;
-    throw new RangeError(`the key ${quoteKey(key)} has a lease, and ${AFTER_UPGRADE}`);
-  }
-
   #forgetApplied(appliedBase: number): void {
     while ((this.#batches[0]?.endBase ?? Infinity) <= appliedBase) {
       const applied = this.#batches.shift() as BatchWrites;
@@ -250,9 +233,6 @@ export class KeyView {
     this.#fetchedBytes = 0;
   }
 }
-
-export const AFTER_UPGRADE =
-  "commands can use leases and TTLs only in data format 15: upgrade every member, and run quorate finish-upgrade";
 
 /** Reads a range of the store in pages that grow, because most handlers take only a few keys. */
 class PageCursor {

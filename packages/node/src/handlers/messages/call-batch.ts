@@ -36,7 +36,6 @@ export interface DraftTerms {
   readonly nextBase: number;
   /** The outcomes with a lower base are in the store. */
   readonly appliedBase: number;
-  readonly mayUseLeases: boolean;
 }
 
 export interface NextTimer {

@@ -22,8 +22,6 @@ export interface KeyAnswer {
   readonly rests: (string | null)[];
   /** By read of one key: the time until it ends, if it has an expiry time or a lease. */
   readonly remainingMs: (number | null)[];
-  /** The keys that have a lease, if the draft may not use leases. */
-  readonly leasedKeys: string[];
   /** Joined: a key's value, or a range's keys and values in turn. */
   readonly records: Uint8Array;
 }
@@ -31,7 +29,6 @@ export interface KeyAnswer {
 interface ReadPoint {
   /** It must still be readable. */
   readonly revision: number;
-  readonly listsLeasedKeys: boolean;
   /** Called only for a version with an expiry time or a lease. */
   readonly remainingMsOf: (version: number) => number;
 }
@@ -58,14 +55,9 @@ export function timeToLiveOf(
 export function answerReads(
   versions: VersionStore,
   reads: readonly KeyRead[],
-  { revision, listsLeasedKeys, remainingMsOf }: ReadPoint,
+  { revision, remainingMsOf }: ReadPoint,
 ): KeyAnswer {
-  const answer: Omit<KeyAnswer, "records"> = {
-    counts: [],
-    rests: [],
-    remainingMs: [],
-    leasedKeys: [],
-  };
+  const answer: Omit<KeyAnswer, "records"> = { counts: [], rests: [], remainingMs: [] };
   const records: Uint8Array[] = [];
   const moment = { revision, sub: Infinity };
   const workLimit = versions.work + TRIP_MAX_WORK;
@@ -75,9 +67,6 @@ export function answerReads(
     if (version === NO_SLOT) return;
     if (hasKey) records.push(versions.keyOf(version));
     records.push(versions.viewOf(version));
-    if (listsLeasedKeys && versions.hasLease(version)) {
-      answer.leasedKeys.push(latin1(versions.keyOf(version)));
-    }
     sizeBytes += versions.bytesOf(version);
     versions.work += WORK_PER_KEY;
   };

@@ -19,8 +19,6 @@ export interface WritePath {
 export class WriteOrder {
   /** Whether a write waits for the open draft to end. */
   isAwaited = false;
-  /** Whether the open draft may use leases. Their ends can wait for it only from data format 15 on. */
-  ordersLeases = false;
   /** Whether the open draft gives keys expiry times, as it does from data format 16 on. */
   hasExpiryTimes = false;
   readonly #node: ServiceDependencies;
@@ -46,7 +44,7 @@ export class WriteOrder {
 
   /** Maintenance must leave the keys under these, and their leases, and call {@link expireBetweenDrafts}. */
   get sparedPrefixes(): readonly Uint8Array[] {
-    return this.#draft !== "none" && this.ordersLeases ? this.#prefixes : [];
+    return this.#draft === "none" ? [] : this.#prefixes;
   }
 
   /** Call just before the barrier is proposed. */
@@ -56,7 +54,6 @@ export class WriteOrder {
     this.#prefixes = keyPrefixes.map((prefix) => Buffer.from(prefix));
     this.#keys = new ModuleKeys(this.#prefixes);
     this.#draft = "beforeBarrier";
-    this.ordersLeases = hasFeature(this.#node.store, "sparedLeases");
     this.hasExpiryTimes = hasFeature(this.#node.store, "expiryTimes");
   }
 
@@ -69,11 +66,7 @@ export class WriteOrder {
 
   /** Whether the store has been upgraded since the draft began. */
   get isOutdated(): boolean {
-    const { store } = this.#node;
-    return (
-      this.ordersLeases !== hasFeature(store, "sparedLeases") ||
-      this.hasExpiryTimes !== hasFeature(store, "expiryTimes")
-    );
+    return this.hasExpiryTimes !== hasFeature(this.#node.store, "expiryTimes");
   }
 
   endDraft(): void {

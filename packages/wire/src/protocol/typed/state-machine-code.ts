@@ -38,10 +38,10 @@ export interface StateMachineCode {
     call: Uint8Array,
     invoke: (handler: BoundHandler) => Reply,
   ): Reply | Uint8Array;
-  /** Validates a call that may run several times. The library of 0.10 lacks this and the next. */
-  prepare?(kind: "command" | "query", call: Uint8Array): PreparedCall;
+  /** Validates a call that may run several times. */
+  prepare(kind: "command" | "query", call: Uint8Array): PreparedCall;
   /** Returns the value as the schema gives it, or throws. */
-  validate?(schema: unknown, value: unknown): unknown;
+  validate(schema: unknown, value: unknown): unknown;
 }
 
 export function stateMachineCodeOf(application: unknown): StateMachineCode | null {
