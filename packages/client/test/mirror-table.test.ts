@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { inspect } from "node:util";
 import { SeededRandom } from "@quorate/wire/random";
+import type { Decoder } from "../src/recipes/decoder.ts";
 import { MirrorTable } from "../src/recipes/mirror-table.ts";
 import { SortedView } from "../src/recipes/sorted-view.ts";
 import { storedRecord } from "../src/values/stored-record.ts";
@@ -69,4 +71,23 @@ test("mirror table: entries are plain frozen objects that share their getters, b
   assert.deepEqual(a, { key: "a", value: Uint8Array.of(97), record: a.record });
   assert.equal(a.record.text(), "a");
   assert.ok(Object.isFrozen(a));
+});
+
+test("mirror table: an entry reads the same through a proxy, an heir or a copy of its descriptors", async () => {
+  const bytes = Buffer.from("1");
+  const revisions = { createRevision: 1, modRevision: 1, version: 1 };
+  const stored = storedRecord({ key: bytes, value: bytes, ...revisions, lease: null });
+  const decoders: Decoder<unknown>[] = [(one) => one, (one) => one.value, (one) => one.json()];
+  for (const decode of decoders) {
+    const entry = await new MirrorTable(decode, null).decodeRow(stored);
+    assert.ok("value" in entry);
+    const views = [
+      new Proxy(entry, {}),
+      Object.create(entry),
+      Object.defineProperties({}, Object.getOwnPropertyDescriptors(entry)),
+    ] as (typeof entry)[];
+    for (const { key, value, record } of views) assert.deepEqual({ key, value, record }, entry);
+    assert.deepEqual(Reflect.ownKeys({ ...entry }), ["key", "value", "record"]);
+    assert.match(inspect(new Proxy(entry, {})), /record/u);
+  }
 });
