@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
@@ -22,6 +23,26 @@ function savedBy(t: TestContext, output: string): string {
   return readFileSync(join(folder, "failures.txt"), "utf8");
 }
 
+/** Starts a campaign, and resolves at its first failure. Its next seed never ends, so only a signal ends it. */
+async function startUntilFailure(t: TestContext): Promise<ReturnType<typeof start>> {
+  const environment = await MutantEnvironment.open({
+    rule: "store",
+    name: "thread-stalls-after-a-failure",
+    file: "scripts/simulate/worker.ts",
+    find: "const result = await simulate(...args);",
+    replace: `const result = await (globalThis.hasFailed ? new Promise(() => {}) : simulate(...args));
+      globalThis.hasFailed = result.failure !== null;`,
+  });
+  t.after(() => environment.close());
+  const args = ["--canary", "--seeds", "100000", "--workers", "1"];
+  const child = script("simulate", environment.variables).start(...args);
+  // A slow campaign prints its progress first.
+  for await (const line of createInterface({ input: child.stderr })) {
+    if (/^seed \d+ broke /u.test(line)) return child;
+  }
+  return assert.fail("the campaign has ended without a failure");
+}
+
 test("simulate: the command line and the simulate() function produce the same trace for the same seed and options", async () => {
   const args = ["--seed", "42", "--without", "drop,crash,changes", "--safety-ms", "600"];
   const { stdout, code } = await run(...args, "--nodes", "3", "--json");
@@ -38,9 +59,8 @@ test("simulate: the command line and the simulate() function produce the same tr
 });
 
 test("simulate: Ctrl-C prints what was found so far and exits 130", async (t) => {
-  const child = start("--canary", "--seeds", "100000", "--workers", "1");
-  const [stdout] = [text(child.stdout)];
-  await once(child.stderr, "data");
+  const child = await startUntilFailure(t);
+  const stdout = text(child.stdout);
   child.kill("SIGINT");
   const [code] = (await once(child, "exit")) as [number | null];
   assert.equal(code, 130);
@@ -49,9 +69,8 @@ test("simulate: Ctrl-C prints what was found so far and exits 130", async (t) =>
 });
 
 test("simulate: a campaign that is cut after a failure has failed", async (t) => {
-  const child = start("--canary", "--seeds", "100000", "--workers", "1");
+  const child = await startUntilFailure(t);
   const stdout = text(child.stdout);
-  await once(child.stderr, "data");
   child.kill(TIME_UP_SIGNAL);
   assert.deepEqual(await once(child, "exit"), [1, null]);
   assert.match(savedBy(t, await stdout), /replay it: /u);
