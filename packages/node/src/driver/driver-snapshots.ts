@@ -304,7 +304,9 @@ export class DriverSnapshots {
   }
 
   #install(point: SnapshotPoint): void {
-    const { observer, onRestored } = this.#options;
+    const { observer, onRestored, stateMachine } = this.#options;
+    // A failed load ends the node, and a restart loads the same file, so the old state is of no use.
+    stateMachine.discard?.();
     this.#restorer.start(point.lastIncludedIndex, INSTALL_CHUNK_BYTES, (name, work) => {
       this.#pendingInstall = null;
       this.#receiver.onInstalled();

@@ -51,6 +51,7 @@ export class ChangeHistory {
 
   /** The timestamp of the oldest revision that can still be read, in ms since 1970. Null if unknown. */
   get oldestTimeMs(): number | null {
+    if (this.#state.versions.isDiscarded) return null;
     const oldest = this.#oldestTimedRevision();
     const revision = Math.max(0, this.#state.versions.compactRevision);
     return oldest?.revision === revision ? oldest.timeMs : null;

@@ -79,6 +79,7 @@ export class ReplySizeEstimator {
     readOptions: Pick<RangeSelection, keyof typeof DEFAULT_READ_OPTIONS>,
   ): number {
     const { versions } = this.#state;
+    if (versions.isDiscarded) return 0;
     const readRevision = {
       revision: readOptions.revision > 0 ? readOptions.revision : this.#state.revision,
       sub: Infinity,

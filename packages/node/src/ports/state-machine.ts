@@ -23,7 +23,7 @@ export interface StateSnapshot {
   release(): void;
 }
 
-/** Loads a snapshot in chunks. The previous state stays in effect until {@link finish}. */
+/** Loads a snapshot in chunks. Nothing of it is visible until {@link finish}. */
 export interface StateRestorer {
   /**
    * Loads the next chunk, which may be split at any byte. Takes bounded time for a chunk of bounded
@@ -99,6 +99,11 @@ export interface StateMachine<Result> {
    * suspend that work. Default: false.
    */
   readonly isFreeing?: boolean;
+  /**
+   * Frees the bulk of the state, so that it and its successor are never in memory together. Call it
+   * only once a checked snapshot is durably the current one, and then {@link restore} that.
+   */
+  discard?(): void;
   /** Starts loading a snapshot that this state machine wrote, on this server or another. */
   restore(): StateRestorer;
   /**

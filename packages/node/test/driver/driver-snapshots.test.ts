@@ -439,11 +439,13 @@ test("snapshots: a follower installs two snapshots in a row and continues from t
   cluster.runUntilEqual(straggler);
 });
 
-test("snapshots: during an install the old state stays in place, and linearizable reads wait", () => {
+test("snapshots: the old state is freed only once its successor is durable, and linearizable reads wait", () => {
   const { cluster, straggler } = withStraggler();
   const { driver, machine } = cluster.start(straggler);
-  cluster.runUntil("it installs", () => driver.snapshotStatus().installing !== null);
-  assert.equal(machine.tape.length, 0);
+  machine.tape = Buffer.from("old");
+  cluster.runUntil("the old state is freed", () => machine.tape.length === 0);
+  const { index, installing } = driver.snapshotStatus();
+  assert.equal(installing?.index, index);
   assert.ok(driver.lastApplied < driver.view().commitIndex);
   const seen: number[] = [];
   driver.readIndex(() => seen.push(machine.tape.length));

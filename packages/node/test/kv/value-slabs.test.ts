@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as fc from "fast-check";
+import { SeededRandom } from "@quorate/wire/random";
 import { SLAB_BYTES, ValueSlabs } from "../../src/kv/memory/value-slabs.ts";
 import { bytes, copyOf, StoreUnderTest } from "./store-under-test.ts";
 
@@ -103,6 +104,25 @@ test("ValueSlabs: mostly empty slabs are compacted in bounded steps, and their m
   assert.ok(stepMoves > 0 && stepMoves <= 16, `${stepMoves} moves in one step`);
   assert.ok(under.slabs.reservedBytes <= 3 * SLAB_BYTES, `${under.slabs.reservedBytes} bytes`);
   under.check();
+});
+
+test("ValueSlabs: random overwrites leave at most a fifth of a large store dead", () => {
+  const [count, key, value] = [20_000, bytes("key"), new Uint8Array(8000)];
+  const locations: number[] = [];
+  const slabs = new ValueSlabs({
+    locationOf: (slot) => locations[slot] ?? -1,
+    moved: (slot, location) => void (locations[slot] = location),
+  });
+  for (let slot = 0; slot < count; slot++) locations.push(slabs.store(slot, key, value));
+  const filledBytes = slabs.reservedBytes;
+  const random = new SeededRandom("overwrites");
+  for (let round = 0; round < count; round++) {
+    const slot = random.below(count);
+    slabs.free(locations[slot] ?? -1);
+    locations[slot] = slabs.store(slot, key, value);
+    slabs.compactStep();
+    assert.ok(slabs.reservedBytes < 1.25 * filledBytes);
+  }
 });
 
 test("ValueSlabs: a large value gets its own allocation, which is freed with the value", () => {

@@ -20,7 +20,7 @@ export interface NodeParts {
   readonly driver: Pick<RaftDriver<unknown>, "live" | "view">;
   readonly store: Pick<
     KvStateMachine,
-    "revision" | "compactRevision" | "requestedCompaction" | "level" | "openView"
+    "revision" | "compactRevision" | "requestedCompaction" | "level" | "isLoading" | "openView"
   >;
   /** The quota of the store. */
   readonly storeMaxBytes: number;

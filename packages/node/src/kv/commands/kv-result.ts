@@ -28,6 +28,12 @@ export const STALE_DRAFT: StoreRefusal = {
   message: "the leader must run the command again on the current state; retry",
 };
 
+/** For a request that needs the keys while a snapshot replaces them. */
+export const LOADING_SNAPSHOT: StoreRefusal = {
+  code: "behind",
+  message: "this node is loading a snapshot; retry, or use another node",
+};
+
 /**
  * The result of a change, as saved in the client's session. A retry of a change that was already
  * applied is called a duplicate, and is answered from the saved result. `revision` is the store's

@@ -54,6 +54,11 @@ export function reportUnreferenced(bytes: number): void {
   });
 }
 
+/** Frees memory that has just become unreferenced, if it is worth a pause of the process. */
+export function freeUnreferencedNow(bytes: number): void {
+  if (bytes >= GC_THRESHOLD_BYTES) forceGarbageCollection();
+}
+
 /**
  * Forces a garbage collection, to free unreferenced memory before a whole store is loaded. This
  * pauses the process, so avoid it in a member that is serving requests.

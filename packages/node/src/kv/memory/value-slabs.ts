@@ -24,7 +24,15 @@ const SPARE_SLABS_MAX = 4;
  * A large store may keep more empty slabs, up to this fraction of its memory, because it frees many
  * slabs at a time.
  */
-const SPARE_MEMORY_FRACTION = 1 / 8;
+const SPARE_MEMORY_FRACTION = 1 / 32;
+/**
+ * A slab is compacted once its live pairs are down to this share. Under random overwrites, a half
+ * leaves 28 % of all slabs dead, and moves one byte for each that it frees. Three quarters leave
+ * 13 %, and move three. That is only worth it above `DEAD_BYTES_TOLERATED`.
+ */
+const LOOSE_LIVE_FRACTION = 1 / 2;
+const TIGHT_LIVE_FRACTION = 3 / 4;
+const DEAD_BYTES_TOLERATED = 32 * 1024 * 1024;
 /** One compaction step examines at most this many key-value pairs. */
 const COMPACTION_STEP_MAX_PAIRS = 16;
 /** A compaction step ends once it has copied this many bytes. */
@@ -79,7 +87,7 @@ interface Slab {
  * object per MiB. In the daemon the slabs are SharedArrayBuffers, although only one thread uses
  * them. The reason is that V8 counts ordinary ArrayBuffers as heap growth, so a growing store would
  * trigger a collection every 10 MiB.
- * Pairs are appended, never overwritten, and addressed by a number (their location). Once half of a
+ * Pairs are appended, never overwritten, and addressed by a number (their location). Once enough of a
  * slab's bytes belong to freed (dead) pairs, the slab is compacted in small steps: its live pairs
  * move to the end of the newest slab.
  *
@@ -92,13 +100,15 @@ export class ValueSlabs {
   readonly #freeSlabNumbers: number[] = [];
   readonly #spareBuffers: ArrayBufferLike[] = [];
   /**
-   * Slabs that are mostly garbage, in the order of compaction. A slab that has no live pairs left
+   * Slabs with much garbage, in the order of compaction. A slab that has no live pairs left
    * when its turn comes is simply released.
    */
   readonly #compactionQueue: Slab[] = [];
   #compactionOffset = 0;
   #currentSlab: Slab | null = null;
   #reservedBytes = 0;
+  /** Size of the freed or moved pairs in the slabs that are in use. */
+  #deadBytes = 0;
   /** The slabs whose borrowed pairs are included in {@link borrowedBytes}. */
   #borrowingSlabs = new Set<Slab>();
   #borrowedBytes = 0;
@@ -160,7 +170,9 @@ export class ValueSlabs {
       if (slab === undefined) break;
       copiedBytes += slab.end;
       if (slab.liveBytes === 0) continue;
-      this.#move(slab.view.getUint32(0), slab.number * SLAB_BYTES);
+      const slot = slab.view.getUint32(0);
+      const location = slab.number * SLAB_BYTES;
+      this.#owner.moved(slot, this.#copy(slot, this.keyAt(location), this.valueViewAt(location)));
       this.#release(slab);
     }
     return copiedBytes;
@@ -315,8 +327,22 @@ export class ValueSlabs {
 
   free(location: number): void {
     const slab = this.#slabAt(location);
-    slab.liveBytes -= sizeAt(slab, location % SLAB_BYTES);
+    this.#markDead(slab, sizeAt(slab, location % SLAB_BYTES));
     if (slab !== this.#currentSlab) this.#releaseOrQueueCompaction(slab);
+  }
+
+  /** Drops every slab, and the log entries that they borrow from. No location is valid afterwards. */
+  discard(): void {
+    this.#slabs.length = 0;
+    this.#spareBuffers.length = 0;
+    this.#compactionQueue.length = 0;
+    this.#coveredSlabs = [];
+    this.#slabsToCopy = [];
+    this.#borrowingSlabs.clear();
+    this.#uncopiedSlabs.clear();
+    this.#currentSlab = null;
+    this.#entryData = null;
+    this.#reservedBytes = 0;
   }
 
   /** Does one bounded step of compaction, if any is due. Locations may change. */
@@ -336,8 +362,8 @@ export class ValueSlabs {
       const location = slab.number * SLAB_BYTES + offset;
       this.#compactionOffset += size;
       if (this.#owner.locationOf(slot) !== location) continue;
-      this.#move(slot, location);
-      slab.liveBytes -= size;
+      this.#movePair(slab, offset, size);
+      this.#markDead(slab, size);
       bytesLeft -= size;
     }
     if (slab.liveBytes > 0) return;
@@ -346,8 +372,19 @@ export class ValueSlabs {
     this.#release(slab);
   }
 
-  #move(slot: number, location: number): void {
-    this.#owner.moved(slot, this.#copy(slot, this.keyAt(location), this.valueViewAt(location)));
+  #markDead(slab: Slab, bytes: number): void {
+    slab.liveBytes -= bytes;
+    this.#deadBytes += bytes;
+  }
+
+  /** Copies a pair with its header, and without the views that would cost more than the copy. */
+  #movePair(source: Slab, offset: number, size: number): void {
+    const target = this.#slabWithRoomFor(size);
+    const at = target.end;
+    (Buffer.prototype as Buffer).copy.call(source.bytes, target.bytes, at, offset, offset + size);
+    target.end += size;
+    target.liveBytes += size;
+    this.#owner.moved(source.view.getUint32(offset), target.number * SLAB_BYTES + at);
   }
 
   #borrow(slot: number, key: Uint8Array, value: Uint8Array): number {
@@ -412,11 +449,13 @@ export class ValueSlabs {
   }
 
   /**
-   * Releases a slab if it has no live pairs, or queues it for compaction if it is mostly dead. The
+   * Releases a slab if it has no live pairs, or queues it for compaction if enough of it is dead. The
    * slab must not be the one that is still being appended to.
    */
   #releaseOrQueueCompaction(slab: Slab): void {
-    if (slab.isQueuedForCompaction || slab.liveBytes > slab.end / 2) return;
+    const fraction =
+      this.#deadBytes > DEAD_BYTES_TOLERATED ? TIGHT_LIVE_FRACTION : LOOSE_LIVE_FRACTION;
+    if (slab.isQueuedForCompaction || slab.liveBytes > slab.end * fraction) return;
     if (slab.liveBytes === 0) {
       this.#release(slab);
     } else {
@@ -427,6 +466,7 @@ export class ValueSlabs {
 
   #release(slab: Slab): void {
     this.#slabs[slab.number] = null;
+    this.#deadBytes -= slab.end - slab.liveBytes;
     this.#freeSlabNumbers.push(slab.number);
     const borrowedBytes = slab.borrowedValue?.length ?? 0;
     if (slab.borrowedValue !== null) {

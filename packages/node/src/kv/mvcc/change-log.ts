@@ -49,6 +49,11 @@ export class ChangeLog {
     this.#end += 1;
   }
 
+  /** Drops the changes, but not their positions, so that the log does not look empty. */
+  discard(): void {
+    this.#chunks.length = 0;
+  }
+
   /** Removes the oldest change. */
   shift(): void {
     assert(this.#start < this.#end, "there is no change to remove");

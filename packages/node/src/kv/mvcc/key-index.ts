@@ -11,8 +11,8 @@ const SHARD_BUCKETS_MIN = 4;
  * cache misses, which cost more than the insertions themselves.
  */
 const BATCH_MAX = 64;
-/** A shard doubles above this load factor. */
-const LOAD_FACTOR_MAX = 0.7;
+/** A shard doubles above this load factor. A bucket holds the key's hash, so a long probe reads no key. */
+const LOAD_FACTOR_MAX = 0.8;
 
 interface Shard {
   /**
@@ -58,6 +58,10 @@ export class KeyIndex {
     let buckets = SHARD_BUCKETS_MIN;
     while (buckets * LOAD_FACTOR_MAX < keyCount / SHARD_COUNT) buckets *= 2;
     for (const shard of this.#shards) Object.assign(shard, newShard(buckets));
+  }
+
+  discard(): void {
+    this.#shards.length = 0;
   }
 
   /** The slot of `key`, or -1. */
@@ -139,7 +143,7 @@ export class KeyIndex {
 
   #shardOf(hash: number): Shard {
     const shard = this.#shards[hash & (SHARD_COUNT - 1)];
-    assert(shard !== undefined, "the hash is not an integer");
+    assert(shard !== undefined, "no shard has this hash");
     return shard;
   }
 }

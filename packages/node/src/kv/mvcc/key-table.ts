@@ -27,6 +27,11 @@ export class KeyTable {
     return slot;
   }
 
+  discard(): void {
+    this.#chunks.length = 0;
+    this.#free.length = 0;
+  }
+
   free(slot: number): void {
     this.#free.push(slot);
   }

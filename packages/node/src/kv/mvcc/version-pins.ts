@@ -113,12 +113,10 @@ export class VersionPins {
     if (this.#chargedBytes > 0) this.#chargeReaders();
   }
 
-  /**
-   * Invalidates all readers. Call when a snapshot replaces the store, or they would keep the old
-   * store in memory.
-   */
+  /** Invalidates all readers. Call when a snapshot replaces the store. */
   invalidateAllReaders(): void {
     for (const reader of this.#readers) reader.lose("replaced");
+    this.#pinCounts.length = 0;
   }
 
   pin(version: number): void {

@@ -1,7 +1,7 @@
 import type { KeyRange, LeaseId } from "@quorate/wire";
 import { LIMITS } from "@quorate/wire";
 import { visibleStart } from "@quorate/wire/text";
-import type { StoreRefusal } from "../commands/kv-result.ts";
+import { LOADING_SNAPSHOT, type StoreRefusal } from "../commands/kv-result.ts";
 import type { KvState } from "./kv-state.ts";
 import { endOf, isOneKey } from "../mvcc/key-range.ts";
 import type { Action, RequiredPermission } from "../access/required-permissions.ts";
@@ -52,6 +52,9 @@ export function checkAction(
   }
   let checkedLeases: Set<LeaseId> | undefined;
   for (const permission of permissions) {
+    if (state.versions.isDiscarded && dependsOnLeasedKeys(state, rights, permission)) {
+      return LOADING_SNAPSHOT;
+    }
     if (permission.kind === "writeLease") {
       if (checkedLeases?.has(permission.leaseId) === true) continue;
       (checkedLeases ??= new Set()).add(permission.leaseId);
@@ -89,6 +92,16 @@ function checkLeasedKeyLimit(
   if (leasedKeyCount <= LIMITS.scannedKeys.value) return null;
   const message = `the leases of one request can have at most ${LIMITS.scannedKeys.value} keys: split the request`;
   return { code: "tooLarge", reason: "leaseFull", message };
+}
+
+function dependsOnLeasedKeys(
+  { leases }: LeaseState,
+  { owner }: Rights,
+  permission: RequiredPermission,
+): boolean {
+  if (!("leaseId" in permission)) return permission.kind === "readAllLeases";
+  const lease = leases.find(permission.leaseId);
+  return lease !== null && !(permission.kind === "renewLease" && lease.owner === owner);
 }
 
 function hasTooManyLeasedKeys({ leases }: LeaseState, { readable }: Rights): boolean {

@@ -90,6 +90,12 @@ export class LeaseTable {
     return false;
   }
 
+  /** Forgets which keys the leases have, when the store discards those keys. */
+  discardKeys(): void {
+    for (const { keySlots } of this.#leases.values()) keySlots.clear();
+    this.keysBeforePendingWrite = null;
+  }
+
   /** Slots of the keys attached to a lease. */
   keySlotsOf(id: LeaseId): ReadonlySet<number> {
     return this.keysBeforePendingWrite?.get(id) ?? this.#leases.get(id)?.keySlots ?? new Set();

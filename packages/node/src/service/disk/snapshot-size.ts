@@ -61,6 +61,7 @@ export class SnapshotSize {
    * remain.
    */
   countNextBatch(): boolean {
+    if (this.#store.isLoading) return false;
     const { oldVersions: versions, compactRevision: revision } = this.#store;
     const { changes } = versions;
     if (!this.#areCountsCurrent) {

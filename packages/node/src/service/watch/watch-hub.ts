@@ -93,8 +93,9 @@ export interface WatchMessage {
  * - `behind`: it may have unsent events.
  * - `current`: it has been sent every event up to that revision.
  * - `ahead`: it starts later than the store's next revision.
+ * - `paused`: the store is loading a snapshot. The watcher is woken afterwards.
  */
-export type WatchSyncState = "behind" | "current" | "ahead";
+export type WatchSyncState = "behind" | "current" | "ahead" | "paused";
 
 /** One watch. It buffers no events, only positions in the store's log of changes (the history). */
 export interface Watcher extends WatchCursor {
@@ -250,6 +251,8 @@ export class WatchHub {
    * it still needs have been discarded.
    */
   next(watcher: Watcher): WatchMessage | "compacted" | null {
+    // The watcher keeps its revision, and `onSnapshotRestored` wakes it.
+    if (this.#store.isLoading) return null;
     if (this.#isCompacted(watcher)) return this.#skipCompacted(watcher);
     const lastBatch = this.#lastBatch;
     if (lastBatch?.canShareWith(watcher) === true) {
@@ -290,6 +293,7 @@ export class WatchHub {
 
   /** Whether the watcher is behind, current or ahead. Do not call while entries are being applied. */
   syncState(watcher: Watcher): WatchSyncState {
+    if (this.#store.isLoading) return "paused";
     if (!this.#isDispatchPaused && this.#dispatchPosition < this.#store.changes.end) {
       this.#dispatch();
     }
@@ -444,7 +448,7 @@ export class WatchHub {
     this.#isDispatchPaused = false;
     // While there are no watchers, the store keeps no changes for them. The change at
     // `#dispatchPosition` may have been discarded, and must not be read.
-    if (this.#watchers.size === 0) return;
+    if (this.#watchers.size === 0 || this.#store.isLoading) return;
     const { changes } = this.#store;
     let queued = 0;
     let position = this.#dispatchPosition;

@@ -137,14 +137,14 @@ export class ExpensiveWriteThrottle {
   }
 
   /**
-   * Estimates the work of applying `request`. Returns 0 on a follower, where the proposal fails
-   * anyway with a reply that names the leader.
+   * Estimates the work of applying `request`. Returns 0 on a follower, and while a snapshot is
+   * being loaded, because the proposal then fails anyway.
    */
   #estimate(request: WriteRequest, estimate?: WorkEstimate): number {
     const { estimateApplyWork: estimateRequestWork } = traitsOf(request.type);
     if (estimateRequestWork === null) return 0;
     const { store, driver } = this.#node;
-    if (driver.live.role !== "leader") return 0;
+    if (driver.live.role !== "leader" || store.isLoading) return 0;
     return estimateRequestWork(request, estimate ?? store.workEstimate(), store);
   }
 

@@ -1,6 +1,8 @@
 import { Code, EtcdError } from "@quorate/wire/etcd";
-import type { RangeView } from "../../../../kv/mvcc/range-view.ts";
+import { LOADING_SNAPSHOT } from "../../../../kv/commands/kv-result.ts";
+import type { RangeView, ViewListener } from "../../../../kv/mvcc/range-view.ts";
 import type { Backend } from "../../backend.ts";
+import { RefusedError } from "../../errors.ts";
 
 /**
  * How long the reply to a delete may retain the deleted records. They count against the store's
@@ -10,17 +12,26 @@ const SEND_GRACE_MS = 3000;
 const NO_LISTENER = { onRetained: (): void => undefined, onLost: (): void => undefined };
 
 /**
+ * Opens a read view, which is how this API reads the member's own store.
+ * @throws EtcdError `Unavailable`, which clients retry, while the member loads a snapshot.
+ */
+export function openView({ parts }: Backend, listener: ViewListener): RangeView {
+  if (parts.store.isLoading) throw new RefusedError(parts.service.refuse(1, LOADING_SNAPSHOT));
+  return parts.store.openView(listener);
+}
+
+/**
  * Calls `use` with a read view, which keeps the current revision readable even if that revision is
  * compacted meanwhile. The store may still invalidate the view, for example to free space.
  * A view can also pin individual records, which keeps them in memory. The `use` callback must not
  * do that.
  */
 export async function withHeldView<Result>(
-  { parts }: Backend,
+  backend: Backend,
   use: (view: RangeView) => Promise<Result>,
 ): Promise<Result> {
-  const view = parts.store.openView(NO_LISTENER);
-  view.holdWithin(parts.storeMaxBytes);
+  const view = openView(backend, NO_LISTENER);
+  view.holdWithin(backend.parts.storeMaxBytes);
   try {
     return await use(view);
   } finally {

@@ -7,7 +7,7 @@ import { RefusedError, timedOutError } from "../../errors.ts";
 import { UNRESERVED_MAX_BYTES, ReplyMemory } from "../../reply-memory.ts";
 import type { Call } from "../../rpc.ts";
 import { chooseBranch } from "./branches.ts";
-import { viewLostError } from "./held-view.ts";
+import { openView, viewLostError } from "./held-view.ts";
 import { DELETE_REPLY_FORMATS, RANGE_REPLY_FORMATS, type ReplyFormat } from "./reply-formats.ts";
 import { messageParts, type ReadResponse, buildResponse, streamParts } from "./reply-parts.ts";
 import { fillSlices, type ReplyPart, SLICE_MAX_BYTES, SLICE_MIN_BYTES } from "./reply-slices.ts";
@@ -197,7 +197,7 @@ export class RangeReply {
     const { backend, call, authorize, deletion } = this.#options;
     if (call.isEnded) throw timedOutError();
     authorize();
-    const view = backend.parts.store.openView({
+    const view = openView(backend, {
       onRetained: (bytes) => {
         call.account.charge("replies", bytes - this.#retainedBytes);
         this.#retainedBytes = bytes;
