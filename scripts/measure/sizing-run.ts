@@ -1,14 +1,14 @@
 import { existsSync, mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { NodeStatus } from "@quorate/wire";
+import { type NodeStatus, quotaOfKeys } from "@quorate/wire";
 import { op, QuorateClient } from "@quorate/client/lib";
 import { Daemon } from "@quorate/testkit/daemon";
 import { eventually } from "@quorate/testkit/eventually";
 import { onProcessExit } from "@quorate/testkit/process-exit";
 import { memoryBytes, processorUs } from "../bench/costs.ts";
 import { median } from "../bench/report.ts";
-import { MIN_AVERAGE_KEY_VALUE_BYTES } from "../../packages/node/src/config/memory-quota.ts";
+import { quotaOfSetting } from "../../packages/node/src/config/memory-quota.ts";
 import { MemoryCgroup } from "../exhaustion/memory-cgroup.ts";
 
 interface SizingOptions {
@@ -115,7 +115,8 @@ async function run(
   }
   const emptyBytes = memoryBytes(leader.pid, "VmRSS");
   const pairBytes = KEY_BYTES + valueBytes;
-  const fittingKeys = quotaBytes / Math.max(pairBytes, MIN_AVERAGE_KEY_VALUE_BYTES);
+  const fittingKeys =
+    quotaBytes / quotaOfKeys({ payloadBytes: pairBytes, keyCount: 1 }, quotaOfSetting(quotaBytes));
   const keys = Math.floor(liveShare * fittingKeys);
   await write(client, valueBytes, [0, keys]);
   const history = Math.ceil(quotaBytes / pairBytes) - keys;

@@ -10,6 +10,7 @@ import type {
   LineagePosition,
   ListingReply,
   MemberReload,
+  NodeStatus,
   ReadEntriesReply,
   ReadListingRequest,
 } from "@quorate/wire";
@@ -99,6 +100,18 @@ export function incrementKey(
 export function clusterClock(client: QuorateClient): Promise<(() => number) | null> {
   const calls = client.callRunner;
   return readClusterClock(calls, calls.limitsOf(new PassedOptions(null, [])));
+}
+
+/** The status of any node, for the preview of `quorate import`. */
+export function anyStatus(client: QuorateClient): Promise<NodeStatus> {
+  const calls = client.callRunner;
+  const request = callRequest("Status", {
+    operationName: "status",
+    fields: () => ({}),
+    extractResult: ({ status }) => status,
+  });
+  const limits = { timeoutMs: calls.timeoutMs, signal: null };
+  return calls.call(0, limits, { ...request, nodeRequirement: "withLeader" });
 }
 
 /** Asks the leader for a page of a state machine's state or timers, for `quorate query`. */

@@ -5,6 +5,7 @@ import { valueDiff } from "../keys/value-diff.ts";
 import { jsonBytes, type JsonValue } from "../output/json.ts";
 import type { Printer } from "../output/printer.ts";
 import { BATCH_MAX_BYTES, BATCH_MAX_KEYS, type ImportOutcome } from "./key-writer.ts";
+import { reportGrowth } from "./import-growth.ts";
 import { ImportExpiry, leaseOfLine, type LineEffect } from "./import-expiry.ts";
 import { type CompareOptions, type PendingWrite, planBatch } from "./pending-writes.ts";
 import type { KeyWithLineNumber } from "./read-keys.ts";
@@ -14,6 +15,8 @@ interface PlannedLine {
   readonly action: "create" | "change" | "delete" | "leave" | "expired";
   /** The value that it replaces, if there is one and it is wanted. */
   readonly before: Uint8Array | null;
+  /** The size of the value that it replaces. */
+  readonly beforeBytes?: number;
 }
 
 /** The maximum number of keys listed in a dry run's JSON output. The totals still count every key. */
@@ -37,8 +40,11 @@ export async function printPlan(
   const counts = { create: 0, change: 0, delete: 0, leave: 0, expired: 0 };
   const keys: JsonValue[] = [];
   let listedBytes = 0;
-  for await (const [line, { action, before }] of planImport(client, input, options)) {
+  let payloadBytes = 0;
+  for await (const [line, plan] of planImport(client, input, options)) {
+    const { action, before } = plan;
     counts[action] += 1;
+    payloadBytes += addedBytesOf(line, plan);
     if (action === "expired") continue;
     const { key } = line;
     const value = action === "delete" ? null : line.value;
@@ -57,8 +63,17 @@ export async function printPlan(
   const actions = `create ${counted(create, "key")}, change ${change}${deletes} and leave ${leave}`;
   const more = create + change + deleted + leave > keys.length;
   const fields = { created: create, changed: change, deleted, unchanged: leave, keys, more };
+  const growth = await reportGrowth(client, { payloadBytes, keyCount: create - deleted });
+  if (growth.warning !== null) printer.note(growth.warning);
   const summary = `would ${actions}; nothing was written (--dry-run)`;
-  return { summary, kind: "ImportPlan", fields, expiredCount };
+  return { summary, kind: "ImportPlan", fields: { ...fields, ...growth.fields }, expiredCount };
+}
+
+function addedBytesOf({ key, value }: KeyWithLineNumber, plan: PlannedLine): number {
+  const { action, before, beforeBytes = sizeOf(before) } = plan;
+  if (action === "create") return key.length + value.length;
+  if (action === "change") return value.length - beforeBytes;
+  return action === "delete" ? -key.length - beforeBytes : 0;
 }
 
 function jsonValue(value: Uint8Array | null): JsonValue {
@@ -101,7 +116,11 @@ async function* planImport(
 
 function planOfWrite({ stored, isDelete = false }: PendingWrite): PlannedLine {
   if (stored === undefined) return { action: "create", before: null };
-  return { action: isDelete ? "delete" : "change", before: stored.value };
+  return {
+    action: isDelete ? "delete" : "change",
+    before: stored.value,
+    beforeBytes: stored.valueBytes,
+  };
 }
 
 /** What `line` does once an earlier line has put its key, or deleted it (null). */

@@ -22,6 +22,7 @@ export interface PendingWrite {
   /** Absent if the key does not exist. */
   readonly stored?: Pick<StoredRecord, "modRevision" | "lease"> & {
     readonly hasSameValue: boolean;
+    readonly valueBytes: number;
     /** Null without `diff`, because a batch of small values may replace large ones. */
     readonly value: Uint8Array | null;
   };
@@ -130,7 +131,8 @@ class BatchDiff {
     if (key === undefined) return;
     this.#unseen.delete(keyText);
     const hasSameValue = key.value.equals(value);
-    const stored = { modRevision, lease, hasSameValue, value: this.#keepsValues ? value : null };
+    const kept = this.#keepsValues ? value : null;
+    const stored = { modRevision, lease, hasSameValue, valueBytes: value.length, value: kept };
     this.existing.push({ key, stored });
   }
 }

@@ -13,6 +13,7 @@ import {
 } from "../../src/why/answers.ts";
 import { checkTiming, type NodeTiming } from "../../src/why/timing.ts";
 import { eventOf, NOON, statusOf, SyntheticCluster } from "../dash/synthetic.ts";
+import { storeLines } from "../../src/cluster/reports/store-line.ts";
 
 const IDS = ["n1", "n2", "n3"];
 
@@ -195,7 +196,9 @@ test("'quorate why slow': names a slow handler, and a disk only if it explains t
       persistP99Ms: 70,
       stateMachineActivity,
     };
-    return whySlow(evidenceOf({ n2 }), NOON).causes.map(({ text }) => text);
+    return whySlow(evidenceOf({ n1: { storeMaxBytes: 1 }, n2 }), NOON).causes.map(
+      ({ text }) => text,
+    );
   };
   assert.match(
     causesWith(20).join(),
@@ -285,6 +288,7 @@ for (const [title, contents, remedy] of [
   ["keys", { keyCount: 1 }, "delete keys"],
   ["a state", { ...STATE, keyCount: 0 }, `${SHRINK} (3.0 KiB of at most 2.0 KiB)`],
   ["a state that is not measured yet", { stateMachineLog: "effects", keyCount: 0 }, SHRINK],
+  ["keys beside a small state", { ...STATE, stateMachineBytes: 20, keyCount: 1 }, "delete keys"],
   [
     "both",
     { ...STATE, keyCount: 1 },
@@ -295,12 +299,23 @@ for (const [title, contents, remedy] of [
     const evidence = evidenceOf({ n2: { storeBytes: 98_304, storeMaxBytes: 65_536, ...contents } });
     const { causes, facts } = whyReadOnly(evidence);
     assert.equal(causes[0]?.remedy, `${remedy}, or raise the limit on every node`);
-    assert.equal(facts.join().includes("allowWhenFull"), remedy.startsWith(SHRINK));
+    assert.equal(facts.join().includes("allowWhenFull"), "stateMachineLog" in contents);
     assert.ok(
       JSON.stringify(reportFields(evidence.report)).includes(`rejected: ${remedy}, or raise`),
     );
   });
 }
+
+test("'quorate status' names a disk that is too small for the quota, once the store needs half of it", () => {
+  const linesOf = (storeMib: number, diskMib: number): string => {
+    const MIB = 2 ** 20;
+    const n2 = { storeBytes: storeMib * MIB, storeMaxBytes: 402 * MIB, diskBytes: diskMib * MIB };
+    return storeLines(evidenceOf({ n2 }).report).join();
+  };
+  assert.match(linesOf(200, 1192), /n2 has a disk of 1.2 GiB, but a full store needs 1.4 GiB/u);
+  assert.doesNotMatch(linesOf(190, 1192), /disk/u);
+  assert.doesNotMatch(linesOf(400, 1462), /disk/u);
+});
 
 test("'quorate why read-only' and the status in JSON give a state's size before the store is full", () => {
   const evidence = evidenceOf({ n2: { ...STATE, stateMachineBytes: 1024, keyCount: 0 } });

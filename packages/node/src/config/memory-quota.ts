@@ -1,35 +1,33 @@
 import { totalmem } from "node:os";
+import { memoryOfKeys } from "@quorate/wire";
 import { cgroupFolders, isLimit, readText } from "../budget/cgroup-memory.ts";
-import type { StoreLimits } from "../kv/state/store-limits.ts";
-import { DEFAULT_STORE_LIMITS } from "../kv/state/store-limits.ts";
+import type { Quota, StoreLimits } from "../kv/state/store-limits.ts";
+import { DEFAULT_STORE_LIMITS, scaleOf } from "../kv/state/store-limits.ts";
 
 const MIB = 1024 * 1024;
 
 /*
- * The quota is the maximum size of the key-value store. This file derives the default quota from
- * the memory limit, using the sizing rule in docs/guides/sizing.md:
- * peak memory < `BASE_MEMORY_BYTES` + `MEMORY_BYTES_PER_QUOTA_BYTE` * quota
+ * This file derives the store's limits from the memory, by the rule in docs/guides/sizing.md. Beyond
+ * `BASE_MEMORY_BYTES`, a node's memory is 1.75 times its room for keys, and 3 times the scale of its
+ * other limits.
  */
 const BASE_MEMORY_BYTES = 320 * MIB;
-const MEMORY_BYTES_PER_QUOTA_BYTE = 3;
+const MEMORY_BYTES_PER_ROOM_BYTE = 1.75;
+const MEMORY_BYTES_PER_SCALE_BYTE = 3;
 
 const CLIENT_BUDGET_BASE_BYTES = 32 * MIB;
 const CLIENT_BUDGET_EXTRA_MAX_BYTES = 1024 * MIB;
 
-/**
- * The smallest average size of a key-value pair for which the sizing rule holds. With smaller
- * pairs, the fixed memory overhead per key takes too large a share.
- */
-export const MIN_AVERAGE_KEY_VALUE_BYTES = 256;
+/** Until the upgrade is finished, keys count at least this much on average, as the previous release needs. */
+const HELD_KEY_MIN_BYTES = 256;
 
 /**
- * The lowest default quota. If the memory limit is too small for the sizing rule, the node still
- * starts with this quota. Under a light load, it may well stay within the limit.
+ * The smallest memory limit for which the rule holds. With less, a node still starts, and has this
+ * limit's quota. Under a light load, it may well stay within its own.
  */
-const QUOTA_MIN_BYTES = 8 * MIB;
+const MEMORY_MIN_BYTES = BASE_MEMORY_BYTES + MEMORY_BYTES_PER_SCALE_BYTE * 8 * MIB;
 
-/** The smallest memory limit for which the rule holds. */
-const MEMORY_MIN_BYTES = BASE_MEMORY_BYTES + MEMORY_BYTES_PER_QUOTA_BYTE * QUOTA_MIN_BYTES;
+type Quotas = Quota & Pick<StoreLimits, "heldQuota">;
 
 const INHERITED_LIMIT = /^hierarchical_memory_limit (\d+)$/mu;
 
@@ -58,36 +56,54 @@ export function usableMemoryBytes(): number {
  * would run out of memory at the same time, and again at each restart. Nobody could then delete
  * keys to recover.
  */
-export function defaultQuotaFor(limitBytes: number): Pick<StoreLimits, "maxBytes" | "keyMinBytes"> {
-  if (limitBytes === Infinity) return { maxBytes: DEFAULT_STORE_LIMITS.maxBytes };
-  const largestFittingQuotaBytes =
-    Math.floor((limitBytes - BASE_MEMORY_BYTES) / MEMORY_BYTES_PER_QUOTA_BYTE / MIB) * MIB;
-  const maxBytes = Math.min(
-    DEFAULT_STORE_LIMITS.maxBytes,
-    Math.max(QUOTA_MIN_BYTES, largestFittingQuotaBytes),
-  );
-  // The store is charged at least `keyCount * keyMinBytes` against the quota, which limits the
-  // number of keys. On a machine with plenty of memory, `maxBytes` was capped above, so some memory
-  // is spare. Lower `keyMinBytes` in proportion, so that the spare memory can hold more keys.
-  const keyMinBytes = Math.ceil(
-    (MIN_AVERAGE_KEY_VALUE_BYTES * maxBytes) / Math.max(maxBytes, largestFittingQuotaBytes),
-  );
-  return { maxBytes, keyMinBytes };
+export function defaultQuotaFor(limitBytes: number): Quotas {
+  const { maxBytes: capBytes } = DEFAULT_STORE_LIMITS;
+  if (limitBytes === Infinity) return { maxBytes: capBytes };
+  const usableBytes = Math.max(limitBytes, MEMORY_MIN_BYTES) - BASE_MEMORY_BYTES;
+  const roomBytes = Math.floor(usableBytes / MEMORY_BYTES_PER_ROOM_BYTE / MIB) * MIB;
+  const fittingScaleBytes = Math.floor(usableBytes / MEMORY_BYTES_PER_SCALE_BYTE / MIB) * MIB;
+  const scaleBytes = Math.min(capBytes, fittingScaleBytes);
+  // The room has no cap, so a machine with plenty of memory holds more small keys.
+  return {
+    maxBytes: Math.min(capBytes, roomBytes),
+    roomBytes,
+    scaleBytes,
+    heldQuota: heldQuota(scaleBytes, fittingScaleBytes),
+  };
+}
+
+/**
+ * The setting `store-max-bytes` limits keys and values alone, and stands for three times as much
+ * memory. Such a node may share its machine, so no more counts as room for keys.
+ */
+export function quotaOfSetting(maxBytes: number): Quotas {
+  const memoryBytes = MEMORY_BYTES_PER_SCALE_BYTE * maxBytes;
+  const roomBytes = Math.floor(memoryBytes / MEMORY_BYTES_PER_ROOM_BYTE);
+  return { maxBytes, roomBytes, heldQuota: heldQuota(maxBytes, maxBytes) };
+}
+
+function heldQuota(maxBytes: number, fittingBytes: number): Quota {
+  const keyCount = Math.ceil(fittingBytes / HELD_KEY_MIN_BYTES);
+  return {
+    maxBytes,
+    roomBytes: memoryOfKeys({ payloadBytes: fittingBytes, keyCount }),
+    keyMinBytes: Math.ceil((HELD_KEY_MIN_BYTES * maxBytes) / fittingBytes),
+  };
 }
 
 /**
  * The client budget: how much memory a node may use for its clients. The minimum is
- * `CLIENT_BUDGET_BASE_BYTES` plus a quarter of the quota. The sizing rule already includes that
+ * `CLIENT_BUDGET_BASE_BYTES` plus a quarter of the limits' scale. The sizing rule already includes that
  * much. If the memory limit is higher than the rule requires, half of the surplus is added. The
  * other half is left for freed buffers that await garbage collection.
  */
-export function clientBudgetFor(limitBytes: number, quotaBytes: number): number {
+export function clientBudgetFor(limitBytes: number, scaleBytes: number): number {
   const spareBytes =
     limitBytes === Infinity
       ? 0
-      : limitBytes - BASE_MEMORY_BYTES - MEMORY_BYTES_PER_QUOTA_BYTE * quotaBytes;
+      : limitBytes - BASE_MEMORY_BYTES - MEMORY_BYTES_PER_SCALE_BYTE * scaleBytes;
   const extraBytes = Math.min(CLIENT_BUDGET_EXTRA_MAX_BYTES, Math.max(0, spareBytes) / 2);
-  return Math.floor((CLIENT_BUDGET_BASE_BYTES + quotaBytes / 4 + extraBytes) / MIB) * MIB;
+  return Math.floor((CLIENT_BUDGET_BASE_BYTES + scaleBytes / 4 + extraBytes) / MIB) * MIB;
 }
 
 /**
@@ -107,7 +123,7 @@ export function memoryNotice(
 ): { readonly level: "info" | "warn"; readonly text: string } | null {
   const { maxBytes } = storeLimits;
   const mib = (bytes: number): string => `${Math.ceil(bytes / MIB)} MiB`;
-  const neededBytes = BASE_MEMORY_BYTES + MEMORY_BYTES_PER_QUOTA_BYTE * maxBytes;
+  const neededBytes = BASE_MEMORY_BYTES + MEMORY_BYTES_PER_SCALE_BYTE * scaleOf(storeLimits);
   if (neededBytes > limitBytes) {
     const remedy = limitBytes < MEMORY_MIN_BYTES ? "" : ", or lower --store-max-bytes";
     const text =

@@ -1,9 +1,15 @@
-import { MIN_AVERAGE_KEY_VALUE_BYTES } from "../config/memory-quota.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import { VERSION_OVERHEAD_BYTES } from "../kv/mvcc/version-pins.ts";
 import type { OldVersions } from "../kv/mvcc/version-store.ts";
 import { NO_SLOT } from "../kv/mvcc/version-table.ts";
-import { bytesAgainstQuota, NO_HISTORY_LIMIT, type StoreLimits } from "../kv/state/store-limits.ts";
+import {
+  freeQuotaBytes,
+  NO_HISTORY_LIMIT,
+  payloadMaxBytes,
+  quotaOf,
+  scaleOf,
+  type StoreLimits,
+} from "../kv/state/store-limits.ts";
 import type { Clock } from "../ports/clock.ts";
 
 const MIB = 1024 * 1024;
@@ -14,9 +20,6 @@ const SAMPLE_INTERVAL_MS = 5000;
  * one revision, and may need five minutes to do so.
  */
 const ETCD_MIN_RETENTION_MS: number = 5 * 60 * 1000;
-
-/** What a byte of the quota takes with overhead, for the pairs of 256 bytes that the sizing rule is measured with. */
-const MEMORY_PER_QUOTA_BYTE = 1 + VERSION_OVERHEAD_BYTES / MIN_AVERAGE_KEY_VALUE_BYTES;
 
 /** A limit that can make the history shorter than `history-ms`. */
 export type HistoryLimit = "quota" | "history-bytes";
@@ -110,7 +113,7 @@ export class RevisionRetention {
   }
 
   get #defaultMarginBytes(): number {
-    return Math.min(this.#limits.maxBytes / 4, this.#store.servesEtcd ? Infinity : 64 * MIB);
+    return Math.min(scaleOf(this.#limits) / 4, this.#store.servesEtcd ? Infinity : 64 * MIB);
   }
 
   /** A revision that the store had reached `ageMs` ago, or 0 if none is known. */
@@ -125,7 +128,8 @@ export class RevisionRetention {
     // The margin applies even if `history-bytes` is set, because it is the only limit that counts
     // each version's fixed overhead. Without it, many tiny puts could use far more memory than the
     // other limits allow.
-    const marginBytes = this.#hasBytesLimit ? this.#limits.maxBytes : this.#defaultMarginBytes;
+    const { maxBytes } = quotaOf(this.#store, this.#limits);
+    const marginBytes = this.#hasBytesLimit ? maxBytes : this.#defaultMarginBytes;
     const liveDataBytes = payloadBytes + keyCount * VERSION_OVERHEAD_BYTES;
     return this.#marginCutoff.findCutoff(
       oldVersions,
@@ -139,8 +143,8 @@ export class RevisionRetention {
    */
   #oldestByQuota(): number {
     const { usedBytes, payloadBytes, oldVersions } = this.#store;
-    const { maxBytes } = this.#limits;
-    const alwaysKeptBytes = Math.min(MIB, maxBytes / 64);
+    const maxBytes = payloadMaxBytes(this.#store, this.#limits);
+    const alwaysKeptBytes = Math.min(MIB, scaleOf(this.#limits) / 64);
     const excessBytes = usedBytes - Math.max(maxBytes, payloadBytes + alwaysKeptBytes);
     if (excessBytes <= 0) return 0;
     return Math.min(
@@ -153,7 +157,7 @@ export class RevisionRetention {
 
   /**
    * Like {@link #oldestByQuota}, with each version's overhead. Small keys and their history could
-   * otherwise take twice the quota, and a member would not survive loading a snapshot.
+   * otherwise take several times the quota.
    * History may always take what further keys could, so a half-full store can undo an overwrite of
    * every key.
    */
@@ -163,10 +167,10 @@ export class RevisionRetention {
     const keysBytes = payloadBytes + keyCount * VERSION_OVERHEAD_BYTES;
     const oldBytes =
       usedBytes - payloadBytes + oldVersions.oldVersionCount * VERSION_OVERHEAD_BYTES;
-    const { maxBytes } = this.#limits;
-    const freeBytes = maxBytes - bytesAgainstQuota(this.#store, this.#limits);
+    const { maxBytes, roomBytes = maxBytes } = quotaOf(this.#store, this.#limits);
+    const freeRoomBytes = freeQuotaBytes(this.#store, this.#limits) * (roomBytes / maxBytes);
     const excessBytes =
-      oldBytes - Math.max(maxBytes - keysBytes, freeBytes * MEMORY_PER_QUOTA_BYTE, marginBytes);
+      oldBytes - Math.max(scaleOf(this.#limits) - keysBytes, freeRoomBytes, marginBytes);
     if (excessBytes <= 0) return 0;
     return Math.min(
       this.#memoryCutoff.findCutoff(oldVersions, excessBytes) + 1,

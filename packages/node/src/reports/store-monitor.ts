@@ -1,10 +1,17 @@
-import { type LogEntry, type NodeId, quotaRemedy, writesRefusedWhenFull } from "@quorate/wire";
+import {
+  type LogEntry,
+  type NodeId,
+  describeSmallDisk,
+  quotaRemedy,
+  writesRefusedWhenFull,
+} from "@quorate/wire";
 import type { EffectiveConfig } from "../config/settings.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
 import type { ReadFreshness } from "../driver/read-freshness.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
-import { bytesAgainstQuota, storeContents } from "../kv/state/store-limits.ts";
+import { storeContents } from "../kv/state/store-limits.ts";
+import type { Log } from "./log.ts";
 import type { Telemetry } from "./telemetry.ts";
 
 /** Fraction of the quota at which the store is reported as nearly full. */
@@ -16,6 +23,8 @@ interface Dependencies {
   readonly driver: RaftDriver<KvResult>;
   readonly readFreshness: ReadFreshness;
   readonly telemetry: Telemetry;
+  readonly log: Log;
+  readonly disk: { readonly space: { readonly totalBytes: number | null } };
 }
 
 /** Emits events when the store fills up, and when its state differs from the leader's. */
@@ -31,6 +40,7 @@ export class StoreMonitor {
    * if full.
    */
   #reportedFullness = 0;
+  #hasReportedSmallDisk = false;
   /** Whether the last maintenance entry, whose hash the next one checks, preceded a move to effects. */
   #wasMoving = false;
 
@@ -49,6 +59,7 @@ export class StoreMonitor {
   onApplied({ index }: LogEntry, result: KvResult | null): void {
     if (result?.kind !== "maintained") return;
     this.#reportFullness();
+    this.#reportSmallDisk();
     if (result.isConfirmed === true) this.#clearDivergenceAlarm(index);
     const { store, readFreshness } = this.#node;
     const isMoving = store.stateMachineLog === "moving";
@@ -94,16 +105,25 @@ export class StoreMonitor {
     });
   }
 
+  #reportSmallDisk(): void {
+    if (this.#hasReportedSmallDisk) return;
+    const { store, config, disk, log } = this.#node;
+    const contents = storeContents(store, config.storeLimits);
+    const text = describeSmallDisk({ ...contents, diskBytes: disk.space.totalBytes });
+    if (text === null) return;
+    this.#hasReportedSmallDisk = true;
+    log.warn({ code: "smallDisk" }, `this node ${text}`);
+  }
+
   #reportFullness(): void {
     const { store, config, telemetry } = this.#node;
-    const usedBytes = bytesAgainstQuota(store, config.storeLimits);
-    const { maxBytes } = config.storeLimits;
+    const contents = storeContents(store, config.storeLimits);
+    const { storeBytes: usedBytes, storeMaxBytes: maxBytes } = contents;
     const fullness =
       usedBytes >= maxBytes ? 2 : usedBytes >= NEARLY_FULL_FRACTION * maxBytes ? 1 : 0;
     if (fullness === this.#reportedFullness) return;
     this.#reportedFullness = fullness;
     const usageText = `${usedBytes} of ${maxBytes} bytes (--store-max-bytes)`;
-    const contents = storeContents(store, config.storeLimits);
     const { stateMachineBytes, stateMachineMaxBytes } = contents;
     const remedy = quotaRemedy(contents);
     const writes = writesRefusedWhenFull(contents);

@@ -2,7 +2,7 @@ import { getHeapStatistics } from "node:v8";
 import { MemoryBudget } from "../budget/memory-budget.ts";
 import { clientBudgetFor, memoryLimitBytes } from "../config/memory-quota.ts";
 import type { NodeConfig } from "../config/node-config.ts";
-import { DEFAULT_STORE_LIMITS } from "../kv/state/store-limits.ts";
+import { DEFAULT_STORE_LIMITS, scaleOf } from "../kv/state/store-limits.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Log } from "../reports/log.ts";
 
@@ -26,7 +26,7 @@ export function createMemoryBudget(
   };
   // Watches are on the heap, which Node.js may have sized by a reservation far below the limit.
   const heapShareBytes = Math.floor(getHeapStatistics().heap_size_limit / 2);
-  const budgetBytes = clientBudgetFor(memoryLimitBytes(), storeLimits.maxBytes);
+  const budgetBytes = clientBudgetFor(memoryLimitBytes(), scaleOf(storeLimits));
   const totalBytes = Math.min(budgetBytes, heapShareBytes);
   const budget: MemoryBudget = new MemoryBudget({ totalBytes, clock, onShortage });
   return budget;

@@ -35,7 +35,7 @@ function upload(t: TestContext, { keys = 1, revision = 2 } = {}) {
 }
 
 test("restore: a node rejects a backup that has too many keys for its memory, or too high a revision", (t) => {
-  assert.match(upload(t, { keys: 1e6 }).reply, /needs at least 286 MiB/u);
+  assert.match(upload(t, { keys: 1e6 }).reply, /needs at least 276 MiB/u);
   assert.match(upload(t, { revision: 1 }).reply, /its revision 1 is not below 1/u);
 });
 

@@ -325,9 +325,9 @@ for (const [freeMib, loss, heldMib] of [
       timers.push(fire);
       return { cancel() {} };
     };
-    const parts = { clock: { after }, storeMaxBytes: (7 + freeMib) * MIB };
+    const parts = { clock: { after }, payloadMaxBytes: () => (7 + freeMib) * MIB };
     const { view } = store.open();
-    view.holdWithin(parts.storeMaxBytes);
+    view.holdWithin(parts.payloadMaxBytes());
     const reply = pinned(store.open(read(first("k", 7))));
     times(7, (at) => store.delete(keyAt("k", at)));
     const state = (): unknown[] => {
@@ -350,7 +350,7 @@ test("compaction during a Range or HashKV request causes at worst an Unavailable
   times(10_000, (at) => store.put(keyAt("k", at), filled(1)));
   const openView = (listener: ViewListener): RangeView =>
     new RangeView(store.versions, store.revision, listener);
-  const parts = { store: { openView }, storeMaxBytes: 1024 * MIB };
+  const parts = { store: { openView }, payloadMaxBytes: () => 1024 * MIB };
   const backend = { parts, header: (revision: number) => ({ revision }) } as unknown as Backend;
   const connection = { whenWritable: (build: () => void) => build(), noteStoreBytesRead() {} };
   const call = { connection, account: { noteProgress() {} } } as unknown as Call;
@@ -375,7 +375,7 @@ test("compaction during a Range or HashKV request causes at worst an Unavailable
   writes = 10;
   assert.deepEqual(await hashKeys(backend, steps, 0, call), quiet);
   assert.equal((await range())?.kvs?.[0]?.modRevision, 10_000);
-  parts.storeMaxBytes = 4 * MIB;
+  parts.payloadMaxBytes = () => 4 * MIB;
   await assert.rejects(hashKeys(backend, steps, 0, call), { code: Code.unavailable });
   await assert.rejects(range(), { code: Code.unavailable });
   store.compact();

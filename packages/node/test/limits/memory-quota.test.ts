@@ -6,15 +6,22 @@ import { join } from "node:path";
 import { test } from "node:test";
 import v8 from "node:v8";
 import { op, QuorateClient } from "@quorate/client/lib";
+import { SeededRandom } from "@quorate/wire/random";
 import { eventually } from "@quorate/testkit/eventually";
 import { QUORATED } from "@quorate/testkit/quorated";
 import { temporaryFolder } from "@quorate/testkit/temporary-folder";
-import { memoryNotice, defaultQuotaFor } from "../../src/config/memory-quota.ts";
+import { memoryNotice, defaultQuotaFor, quotaOfSetting } from "../../src/config/memory-quota.ts";
 import { parseNodeConfig } from "../../src/config/node-config.ts";
 import type { NodeConfig } from "../../src/config/node-config.ts";
 import { processOptions } from "../../src/embedding/application-module.ts";
 import { startNode } from "../../src/embedding/start-node.ts";
-import { DEFAULT_STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
+import { NEWEST_LEVEL } from "../../src/kv/primitives/features.ts";
+import {
+  DEFAULT_STORE_LIMITS,
+  freeQuotaBytes,
+  leaseAndReplyLimits,
+  stateRoomBytes,
+} from "../../src/kv/state/store-limits.ts";
 import { silentLogger } from "../../src/reports/log.ts";
 import { createMemoryBudget } from "../../src/server/open-budget.ts";
 import { systemClock } from "../../src/server/system-clock.ts";
@@ -44,15 +51,62 @@ async function putOnce(address: string): Promise<string> {
   return reply.type === "ErrorReply" ? `${reply.code}: ${reply.message}` : "accepted";
 }
 
-test("default quota: scales with the memory limit from 8 MiB to 2 GiB, unless store-max-bytes is set", () => {
+test("default quota: scales with the memory limit from 13 MiB to 2 GiB, unless store-max-bytes is set", () => {
   const quotaMib = (limitMib: number, more = {}): number =>
     (parseNodeConfig({ ...SETTINGS, ...more }, {}, limitMib * MIB).storeLimits?.maxBytes ?? 0) /
     MIB;
   assert.deepEqual(
     [128, 512, 1024, 65_536, Infinity].map((limit) => quotaMib(limit)),
-    [8, 64, 234, 2048, 2048],
+    [13, 109, 402, 2048, 2048],
   );
   assert.equal(quotaMib(512, { "store-max-bytes": 300 * MIB }), 300);
+});
+
+const limitsIn = (limitMib: number) => ({
+  ...DEFAULT_STORE_LIMITS,
+  ...defaultQuotaFor(limitMib * MIB),
+});
+
+test("default quota: 1 GiB holds 2,500,000 small keys, but only once the upgrade is finished", () => {
+  const fits = (keyCount: number, level: number): boolean =>
+    freeQuotaBytes({ keyCount, payloadBytes: 56 * keyCount, level }, limitsIn(1024)) > 0;
+  assert.deepEqual([fits(2_500_000, NEWEST_LEVEL), fits(2_510_000, NEWEST_LEVEL)], [true, false]);
+  assert.deepEqual([fits(958_463, 14), fits(958_464, 14)], [true, false]);
+});
+
+test("default quota: the limits of a state and of leases do not rise with it", () => {
+  for (const level of [14, NEWEST_LEVEL]) {
+    const stateMib = stateRoomBytes({ keyCount: 0, payloadBytes: 0, level }, limitsIn(1024)) / MIB;
+    assert.equal(stateMib.toFixed(4), (234 / 32).toFixed(4));
+  }
+  assert.equal(leaseAndReplyLimits(limitsIn(1024)).leases, 234 * 256);
+});
+
+test("store quota: a store that fits during the upgrade, as in the previous release, also fits after it", () => {
+  const random = new SeededRandom("quota");
+  const share = (): number => random.pick([0, 0.01, 0.3, 0.5, 0.9, 0.999]);
+  for (let round = 0; round < 20_000; round++) {
+    const memoryMib = random.pick([64, 345, 400, 512, 1024, 4096, 6500, 8192, 65_536]);
+    const isSet = random.chance(0.3);
+    const limits = isSet
+      ? { ...DEFAULT_STORE_LIMITS, ...quotaOfSetting(memoryMib * 1024) }
+      : limitsIn(memoryMib);
+    const { maxBytes = 0, keyMinBytes = 0 } = limits.heldQuota ?? {};
+    const machineBytes = Math.floor((share() * maxBytes) / 32);
+    const leftBytes = maxBytes - 32 * machineBytes;
+    const keyCount = Math.floor((share() * leftBytes) / keyMinBytes);
+    const store = { machineBytes, keyCount, payloadBytes: Math.floor(share() * leftBytes) };
+    for (const level of [14, NEWEST_LEVEL]) {
+      assert.ok(freeQuotaBytes({ ...store, level }, limits) > 0, JSON.stringify({ store, limits }));
+    }
+  }
+});
+
+test("history-bytes is refused if it exceeds the quota, which the history shares", () => {
+  const parse = (more: object) => () => parseNodeConfig({ ...SETTINGS, ...more }, {}, 1024 * MIB);
+  assert.doesNotThrow(parse({ "history-bytes": 402 * MIB }));
+  assert.throws(parse({ "history-bytes": 403 * MIB }), /history-bytes.*quota of 421527552/u);
+  assert.doesNotThrow(parse({ "history-bytes": 403 * MIB, "store-max-bytes": 403 * MIB }));
 });
 
 test("store quota: the node logs when it lowers the default quota, and warns when the quota may not fit in memory", () => {
@@ -63,7 +117,7 @@ test("store quota: the node logs when it lowers the default quota, and warns whe
   assert.equal(notice(Infinity), "");
   assert.equal(notice(65_536), "");
   assert.equal(notice(1024, { "store-max-bytes": 32 * MIB }), "");
-  assert.match(notice(1024), /^info the store's quota is 234 MiB/u);
+  assert.match(notice(1024), /^info the store's quota is 402 MiB/u);
   assert.match(notice(128), /^warn .* give it more$/u);
   assert.match(notice(512, { "store-max-bytes": 300 * MIB }), /^warn .* lower --store-max-bytes/u);
 });
@@ -76,7 +130,7 @@ test("default quota: the daemon reads its memory limit from its cgroup or a pare
   }
   const flags = Object.entries(SETTINGS).map(([key, value]) => `--${key}=${value}`);
   const daemon = [process.execPath, QUORATED, "--check-config", ...flags];
-  const quotaRow = new RegExp(`^store-max-bytes +memory limit +${64 * MIB}$`, "mu");
+  const quotaRow = new RegExp(`^store-max-bytes +memory limit +${109 * MIB}$`, "mu");
   const [limit, less, more] = [512 * MIB, 256 * MIB, 2 ** 40];
   const v1 = (hard: number, soft: number): Record<string, number> => ({
     "memory.limit_in_bytes": hard,
@@ -136,23 +190,23 @@ test("a node that starts over its store quota still serves reads and deletes", a
   const before = await startOne(t, config);
   const endpoints = [before.listenAddress];
   await using client = new QuorateClient({ endpoints, timeoutMs: TIMEOUT_MS });
-  for (let key = 0; key < 10; key += 1) await client.put(`k${key}`, filled(MIB));
+  for (let key = 0; key < 14; key += 1) await client.put(`k${key}`, filled(MIB));
   await before.stop();
 
   const server = await startOne(t, within({ ...config, bootstrap: false }, 256 * MIB));
   assert.equal((await client.get("k9")).found?.value.length, MIB);
-  assert.match(await putOnce(server.listenAddress), /^storageFull: .* 8388608 bytes/u);
-  assert.equal((await client.deleteRange({ from: "k0", to: "k5" })).deleted, 5);
+  assert.match(await putOnce(server.listenAddress), /^storageFull: .* 13631488 bytes/u);
+  assert.equal((await client.deleteRange({ from: "k0", to: "k5" })).deleted, 9);
   await client.put("after", "x");
   assert.equal(server.status().keyCount, 6);
 });
 
-test("store-max-bytes counts a small key as 256 bytes, and a store that is over it then can be shrunk", async (t) => {
+test("store-max-bytes counts the overhead of small keys, and a store that is over it then can be shrunk", async (t) => {
   const [config] = await localConfigs(t, 1);
   const before = await startOne(t, config);
   const endpoints = [before.listenAddress];
   await using client = new QuorateClient({ endpoints, timeoutMs: TIMEOUT_MS });
-  for (const prefix of ["a/", "b/", "c/"]) {
+  for (const prefix of ["a/", "b/", "c/", "d/", "e/", "f/", "g/", "h/", "i/"]) {
     await client.txn({ success: Array.from({ length: 128 }, (_, at) => op.put(prefix + at, "")) });
   }
   await before.stop();
@@ -160,12 +214,12 @@ test("store-max-bytes counts a small key as 256 bytes, and a store that is over 
   const settings = { ...SETTINGS, "store-max-bytes": 256 * 256 };
   const { storeLimits = DEFAULT_STORE_LIMITS } = parseNodeConfig(settings, {}, 65_536 * MIB);
   await startOne(t, { ...config, bootstrap: false, storeLimits });
-  const full = { code: "storageFull", outcome: "notApplied", message: /each key counts as 256/u };
+  const full = { code: "storageFull", outcome: "notApplied", message: /each key takes 112 bytes/u };
   await using later = new QuorateClient({ endpoints, timeoutMs: TIMEOUT_MS });
   assert.equal((await later.list({ prefix: "a/" })).count, 128);
   assert.equal((await later.deleteRange({ prefix: "a/" })).deleted, 128);
   await assert.rejects(later.put("more", ""), full);
-  await later.delete("b/0");
+  await later.deleteRange({ prefix: "b/" });
   await later.put("more", "");
 });
 
@@ -181,7 +235,7 @@ test("an embedded node warns when its store-max-bytes may not fit in memory", as
 
 test("the leader's store quota applies when nodes have different quotas", async (t) => {
   const configs = await localConfigs(t, 2);
-  const small = { ...DEFAULT_STORE_LIMITS, maxBytes: 100 * 256, keyMinBytes: 256 };
+  const small = { ...DEFAULT_STORE_LIMITS, maxBytes: 100 * 112, roomBytes: 100 * 112 };
   const [tight, roomy] = await Promise.all(
     configs.map((config, at) => startOne(t, at === 0 ? { ...config, storeLimits: small } : config)),
   );
@@ -198,12 +252,12 @@ test("the leader's store quota applies when nodes have different quotas", async 
   await lead(roomy);
   await client.txn({ success: Array.from({ length: 120 }, (_, at) => op.put(`k${at}`, "")) });
   await eventually("the keys", () => (tight.status().keyCount === 120 ? true : undefined));
-  assert.equal(tight.status().storeBytes, 120 * 256);
+  assert.equal(tight.status().storeBytes, 120 * 112 + 370);
 
   await lead(tight);
   // A new leader calls the store full only after its first entry is applied, for which a read waits.
   await client.get("k0");
-  assert.match(await putOnce(tight.listenAddress), /^storageFull: .*each key counts as 256/u);
+  assert.match(await putOnce(tight.listenAddress), /^storageFull: .*each key takes 112 bytes/u);
   await client.deleteRange({ prefix: "k1" });
   assert.equal(await putOnce(tight.listenAddress), "accepted");
 });

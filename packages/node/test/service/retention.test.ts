@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { memoryOfKeys, quotaOfKeys } from "@quorate/wire";
 import { SeededRandom } from "@quorate/wire/random";
 import { IS_SAMPLE, sampled } from "@quorate/testkit/scale";
+import { defaultQuotaFor, quotaOfSetting } from "../../src/config/memory-quota.ts";
 import { NEWEST_LEVEL } from "../../src/kv/primitives/features.ts";
 import { VERSION_OVERHEAD_BYTES } from "../../src/kv/mvcc/version-pins.ts";
 import { DEFAULT_STORE_LIMITS, type StoreLimits } from "../../src/kv/state/store-limits.ts";
@@ -183,24 +185,53 @@ test("retention: after every key is overwritten once, automatic compaction still
   }
 });
 
-for (const valueBytes of [100, 250, 1000]) {
+const SMALL_DEFAULT = { maxBytes: MIB, roomBytes: MIB, scaleBytes: (7 / 12) * MIB };
+
+for (const valueBytes of [0, 100, 250, 1000]) {
   test(`retention: a store that is half full of values of ${valueBytes} bytes can undo an overwrite of every key`, () => {
-    const leader = upgraded({ ...LIMITS, keyMinBytes: 256 });
-    const keyCount = Math.floor((0.5 * MIB) / Math.max(256, valueBytes + 6));
-    write(leader, "a", keyCount, valueBytes);
-    const before = leader.store.revision;
-    write(leader, "a", keyCount, valueBytes);
-    leader.clock.pass(600);
-    assert.ok(leader.store.compactRevision <= before);
+    for (const quota of [SMALL_DEFAULT, quotaOfSetting(MIB)]) {
+      const leader = upgraded({ ...LIMITS, ...quota });
+      const pair = { payloadBytes: valueBytes + 6, keyCount: 1 };
+      const keyCount = Math.floor((0.5 * MIB) / quotaOfKeys(pair, quota));
+      write(leader, "a", keyCount, valueBytes);
+      const before = leader.store.revision;
+      write(leader, "a", keyCount, valueBytes);
+      leader.clock.pass(600);
+      assert.ok(leader.store.compactRevision <= before);
+    }
   });
 }
 
+test("retention: history-bytes keeps as many old values of small keys as it says", () => {
+  const leader = upgraded({ ...LIMITS, ...quotaOfSetting(MIB), historyBytes: MIB / 2 });
+  for (let round = 0; round < 4; round++) write(leader, "a", 2900, 108);
+  leader.clock.pass(600);
+  assert.equal(Math.round((100 * leader.store.historyBytes) / MIB), 50);
+});
+
+test("retention: writes fail as 'overloaded' once the overhead of tiny old versions is too large", () => {
+  const limits = { ...LIMITS, ...defaultQuotaFor(0) };
+  const leader = upgraded(limits);
+  const puts = Array.from({ length: 100 }, (_, at) => put(bytes(`${100 + at}`)));
+  const overwriteAll = (rounds: number): void => {
+    for (let at = 0; at < rounds; at++) {
+      leader.do({ kind: "txn", transaction: unconditional(...puts) });
+    }
+    leader.clock.pass(300);
+  };
+  leader.store.snapshot();
+  overwriteAll(2300);
+  assert.equal(refusalOf(leader, limits), null);
+  overwriteAll(200);
+  assert.equal(refusalOf(leader, limits), "overloaded");
+});
+
 for (const [keyCount, keptPuts, cause] of [
-  [2000, [3700, 3900], "history-bytes"],
-  [4000, [3000, 3200], "quota"],
+  [2000, [2900, 3100], "history-bytes"],
+  [4500, [1750, 1950], "quota"],
 ] as const) {
   test(`retention: ${keyCount} small keys and their history fit the quota with their overhead`, () => {
-    const leader = upgraded({ ...LIMITS, keyMinBytes: 256 });
+    const leader = upgraded({ ...LIMITS, ...SMALL_DEFAULT });
     for (let round = 0; round < 4; round++) write(leader, "a", keyCount, 54);
     leader.clock.pass(600);
     const kept = leader.store.revision - leader.store.compactRevision;
@@ -282,7 +313,7 @@ function drawLimits(random: SeededRandom): StoreLimits {
   const maxBytes = random.pick([100_000, 400_000]);
   return {
     maxBytes,
-    ...(random.chance(0.3) ? { keyMinBytes: 256 } : {}),
+    ...(random.chance(0.3) ? { roomBytes: maxBytes } : {}),
     historyRevisions: 1,
     historyMs: 60_000,
     historyBytes: random.chance(0.25) ? maxBytes / 5 : DEFAULT_STORE_LIMITS.historyBytes,
@@ -315,19 +346,15 @@ function runGenerated(seed: number): Set<string | null> {
   const model = new Model();
   const madeAtMs = [0];
   const causes = new Set<string | null>();
-  const { maxBytes, historyBytes } = limits;
+  const { maxBytes, roomBytes, historyBytes } = limits;
   const marginBytes = historyBytes < maxBytes ? maxBytes : maxBytes / 4;
   const freeBytes = (): number =>
-    maxBytes - Math.max(store.payloadBytes, store.keyCount * (limits.keyMinBytes ?? 0));
+    maxBytes - (roomBytes === undefined ? store.payloadBytes : memoryOfKeys(store));
   const isWithin = ({ puts, keys, pairs, history, count }: ReturnType<Model["sizes"]>): boolean =>
     puts <= keys + marginBytes &&
-    (pairs <= Math.max(maxBytes, store.payloadBytes + maxBytes / 64) || puts <= maxBytes / 64) &&
+    (pairs <= store.payloadBytes + Math.max(freeBytes(), maxBytes / 64) || puts <= maxBytes / 64) &&
     (pairs + count * VERSION_OVERHEAD_BYTES <=
-      Math.max(
-        maxBytes,
-        keys + maxBytes / 4,
-        keys + (freeBytes() * (256 + VERSION_OVERHEAD_BYTES)) / 256,
-      ) ||
+      Math.max(maxBytes, keys + maxBytes / 4, keys + freeBytes()) ||
       puts <= maxBytes / 4) &&
     history <= historyBytes;
   const fits = (oldest: number): boolean => isWithin(model.sizes(oldest));

@@ -1,12 +1,13 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
+import { STATE_QUOTA_FACTOR } from "@quorate/wire";
 import { defineStateMachine } from "@quorate/client/lib";
-import { DEFAULT_STORE_LIMITS, MACHINE_QUOTA_FACTOR } from "../../src/kv/state/store-limits.ts";
+import { DEFAULT_STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
 import { ListCluster } from "./list-cluster.ts";
 import { type Scene, test } from "../applications/scene.ts";
 
 const QUOTA_BYTES = 32_000;
-const storeLimits = { ...DEFAULT_STORE_LIMITS, maxBytes: MACHINE_QUOTA_FACTOR * QUOTA_BYTES };
+const storeLimits = { ...DEFAULT_STORE_LIMITS, maxBytes: STATE_QUOTA_FACTOR * QUOTA_BYTES };
 
 /** A cluster whose state takes 2 s to load, and has been loaded for commands. */
 async function start(scene: Scene): Promise<ListCluster> {

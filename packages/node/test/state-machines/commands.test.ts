@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
-import { readReplyStatus } from "@quorate/wire";
+import { readReplyStatus, STATE_QUOTA_FACTOR } from "@quorate/wire";
 import type { DeploymentOptions } from "../../../sim/src/applications/deployment.ts";
 import { SimDevice } from "../../../sim/src/disk/sim-device.ts";
-import { DEFAULT_STORE_LIMITS, MACHINE_QUOTA_FACTOR } from "../../src/kv/state/store-limits.ts";
+import { DEFAULT_STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
 import { ListCluster } from "./list-cluster.ts";
 import { type Scene, test } from "../applications/scene.ts";
 
 const FAILED = { code: "invalid", outcome: "notApplied" };
 const QUOTA_BYTES = 40_000;
-const storeLimits = { ...DEFAULT_STORE_LIMITS, maxBytes: MACHINE_QUOTA_FACTOR * QUOTA_BYTES };
+const storeLimits = { ...DEFAULT_STORE_LIMITS, maxBytes: STATE_QUOTA_FACTOR * QUOTA_BYTES };
 
 async function start(scene: Scene, options?: Partial<DeploymentOptions>): Promise<ListCluster> {
   const cluster = new ListCluster(scene, options);
@@ -136,6 +136,30 @@ test("state machine: a put right after the command that made room waits for the 
   await assert.rejects(scene.until(cluster.client.put("k", "v"), 100), { reason: "storeQuota" });
   await cluster.apply("drop");
   await scene.until(cluster.client.put("k", "v"));
+});
+
+test("state machine: a full store refuses a put for good while commands keep changing the state", async (scene) => {
+  const cluster = await start(scene, { storeLimits });
+  await cluster.apply("rewrite", QUOTA_BYTES / 2);
+  await scene.runFor(20_000);
+  await scene.until(cluster.client.put("ballast", "x".repeat(0.6 * storeLimits.maxBytes)));
+  let isBusy = true;
+  const keepBusy = async (): Promise<void> => {
+    while (isBusy) await cluster.list.apply("rewrite", QUOTA_BYTES / 2);
+  };
+  const busy = keepBusy();
+  await scene.runFor(100);
+  for (let round = 0; round < 3; round++) {
+    await assert.rejects(scene.until(cluster.client.put("k", "v"), 3000), { reason: "storeQuota" });
+  }
+  isBusy = false;
+  await scene.until(busy);
+});
+
+test("state machine: a store that keys have filled does not blame a small state", async (scene) => {
+  const cluster = await start(scene, { storeLimits });
+  await scene.until(cluster.client.put("k", "x".repeat(storeLimits.maxBytes - 2)));
+  await assert.rejects(scene.until(cluster.client.put("k", "v")), { message: /\): delete keys;/u });
 });
 
 test("state machine: keys that fill the quota stop the state from growing, until they are deleted", async (scene) => {

@@ -1,11 +1,12 @@
 import assert from "node:assert/strict";
+import { STATE_QUOTA_FACTOR } from "@quorate/wire";
 import { resultOrError } from "../../../sim/src/clients/sim-program.ts";
 import type { SimNode } from "../../../sim/src/machine/sim-node.ts";
-import { DEFAULT_STORE_LIMITS, MACHINE_QUOTA_FACTOR } from "../../src/kv/state/store-limits.ts";
+import { DEFAULT_STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
 import { ListCluster } from "./list-cluster.ts";
 import { type Scene, test } from "../applications/scene.ts";
 
-const storeLimits = { ...DEFAULT_STORE_LIMITS, maxBytes: MACHINE_QUOTA_FACTOR * 1_000_000 };
+const storeLimits = { ...DEFAULT_STORE_LIMITS, maxBytes: STATE_QUOTA_FACTOR * 1_000_000 };
 
 async function start(scene: Scene) {
   const cluster = new ListCluster(scene, { storeLimits });

@@ -249,18 +249,37 @@ for (const isOutrun of [false, true]) {
 }
 
 test("key reads: a full store takes the commands that make nothing larger", async (scene) => {
-  const storeLimits = { ...DEFAULT_STORE_LIMITS, maxBytes: 100_000, keyMinBytes: 256 };
+  const storeLimits = { ...DEFAULT_STORE_LIMITS, maxBytes: 100_000, roomBytes: 100_000 };
   const { client, run } = await startKeysCluster(scene, { ...ONE, storeLimits });
   const value = "x".repeat(1000);
   await run(["put", "k/a", value], ["put", "k/b", "9"], ["put", "k/c", value]);
   await scene.until(client.put("ballast", "x".repeat(200_000)));
-  await run(["put", "k/a", value], ["put", "k/b", "10"]);
+  await run(["put", "k/a", value], ["put", "k/b", "8"]);
   await run(["delete", "k/a"], ["put", "k/d", value]);
   for (const step of [
     ["put", "k/new", ""],
+    ["put", "k/b", "10"],
     ["put", "k/c", `${value}x`],
   ] as Step[]) {
     await assert.rejects(run(step), { reason: "stateFull" });
   }
   await assert.rejects(run(["delete", "k/missing"], ["put", "k/new", ""]), { reason: "stateFull" });
+});
+
+test("key reads: in a store that is just full, a number may gain digits, but only for so long", async (scene) => {
+  const storeLimits = { ...DEFAULT_STORE_LIMITS, maxBytes: 100_000, roomBytes: 100_000 };
+  const { client, run } = await startKeysCluster(scene, { ...ONE, storeLimits });
+  await run(["put", "k/a", "9"]);
+  await scene.until(client.put("ballast", "x".repeat(102_000)));
+  await run(["put", "k/a", "1000"]);
+  await assert.rejects(run(["put", "k/a", "x".repeat(100)]), { reason: "stateFull" });
+  await assert.rejects(run(["put", "k/b", ""]), { reason: "stateFull" });
+  let length = 4;
+  await assert.rejects(
+    async () => {
+      for (; length < 5000; length += 16) await run(["put", "k/a", "x".repeat(length)]);
+    },
+    { reason: "stateFull" },
+  );
+  assert.ok(length > 100 && length < 1000, String(length));
 });

@@ -1,13 +1,14 @@
 /* A state machine's commands write keys. */
 import assert from "node:assert/strict";
+import { STATE_QUOTA_FACTOR } from "@quorate/wire";
 import { defineStateMachine } from "@quorate/client/lib";
 import type { DeploymentOptions } from "../../../sim/src/applications/deployment.ts";
-import { DEFAULT_STORE_LIMITS, MACHINE_QUOTA_FACTOR } from "../../src/kv/state/store-limits.ts";
+import { DEFAULT_STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
 import { type Act, ListCluster } from "./list-cluster.ts";
 import { type Scene, test } from "../applications/scene.ts";
 
 const BUG = { code: "invalid", outcome: "notApplied", reason: "handlerFailed" };
-const storeLimits = { ...DEFAULT_STORE_LIMITS, maxBytes: MACHINE_QUOTA_FACTOR * 40_000 };
+const storeLimits = { ...DEFAULT_STORE_LIMITS, maxBytes: STATE_QUOTA_FACTOR * 40_000 };
 
 async function start(scene: Scene, options?: Partial<DeploymentOptions>) {
   const cluster = new ListCluster(scene, options);

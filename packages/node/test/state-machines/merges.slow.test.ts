@@ -1,11 +1,12 @@
 import assert from "node:assert/strict";
-import { DEFAULT_STORE_LIMITS, MACHINE_QUOTA_FACTOR } from "../../src/kv/state/store-limits.ts";
+import { STATE_QUOTA_FACTOR } from "@quorate/wire";
+import { DEFAULT_STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
 import { ListCluster } from "./list-cluster.ts";
 import { type Scene, test } from "../applications/scene.ts";
 
 const LIMIT_BYTES = 4_000_000;
 const MERGE_MS = 10_000;
-const storeLimits = { ...DEFAULT_STORE_LIMITS, maxBytes: MACHINE_QUOTA_FACTOR * LIMIT_BYTES };
+const storeLimits = { ...DEFAULT_STORE_LIMITS, maxBytes: STATE_QUOTA_FACTOR * LIMIT_BYTES };
 
 /** A state of about this size, whose merges on the leader are slow from then on. */
 async function start(scene: Scene, sizeBytes: number) {

@@ -1,8 +1,9 @@
 /* A cluster moves from defineApplication to defineStateMachine. */
 import assert from "node:assert/strict";
+import { STATE_QUOTA_FACTOR } from "@quorate/wire";
 import type { RequestError } from "@quorate/client/lib";
 import type { DeploymentOptions } from "../../../sim/src/applications/deployment.ts";
-import { DEFAULT_STORE_LIMITS, MACHINE_QUOTA_FACTOR } from "../../src/kv/state/store-limits.ts";
+import { DEFAULT_STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
 import { ListCluster } from "./list-cluster.ts";
 import { type Scene, test } from "../applications/scene.ts";
 
@@ -167,7 +168,7 @@ for (const [sizeBytes, kind] of [
   [41_000, "moving"],
 ] as const) {
   test(`move to effects: a state of ${sizeBytes} bytes, with room for 40,000, ends as ${kind}, and puts go on`, async (scene) => {
-    const storeLimits = { ...DEFAULT_STORE_LIMITS, maxBytes: MACHINE_QUOTA_FACTOR * 40_000 };
+    const storeLimits = { ...DEFAULT_STORE_LIMITS, maxBytes: STATE_QUOTA_FACTOR * 40_000 };
     const cluster = await startWithCalls(scene, { storeLimits });
     await cluster.apply("fill", sizeBytes);
     await cluster.restart(cluster.hosts);

@@ -1,12 +1,13 @@
 /* What a member tells its operator about a state machine. */
 import assert from "node:assert/strict";
-import { DEFAULT_STORE_LIMITS, MACHINE_QUOTA_FACTOR } from "../../src/kv/state/store-limits.ts";
+import { STATE_QUOTA_FACTOR } from "@quorate/wire";
+import { DEFAULT_STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
 import { MEMBER_METRICS } from "../../src/monitoring/member-metrics.ts";
 import { ListCluster } from "./list-cluster.ts";
 import { type Scene, test } from "../applications/scene.ts";
 
 const LIMIT_BYTES = 40 * 1024;
-const storeLimits = { ...DEFAULT_STORE_LIMITS, maxBytes: MACHINE_QUOTA_FACTOR * LIMIT_BYTES };
+const storeLimits = { ...DEFAULT_STORE_LIMITS, maxBytes: STATE_QUOTA_FACTOR * LIMIT_BYTES };
 
 function eventTexts(cluster: ListCluster, host: string, pattern: RegExp): string[] {
   const { telemetry } = cluster.node(host).servingNode?.assembly ?? assert.fail();

@@ -1,7 +1,8 @@
 /* A state machine's timers. */
 import assert from "node:assert/strict";
+import { STATE_QUOTA_FACTOR } from "@quorate/wire";
 import type { DeploymentOptions } from "../../../sim/src/applications/deployment.ts";
-import { DEFAULT_STORE_LIMITS, MACHINE_QUOTA_FACTOR } from "../../src/kv/state/store-limits.ts";
+import { DEFAULT_STORE_LIMITS } from "../../src/kv/state/store-limits.ts";
 import { type Act, ListCluster } from "./list-cluster.ts";
 import { type Scene, test } from "../applications/scene.ts";
 
@@ -116,7 +117,7 @@ for (const fault of ["throws", "missing"] as const) {
 }
 
 test("timers: a full state postpones a timer that would grow it", async (scene) => {
-  const storeLimits = { ...DEFAULT_STORE_LIMITS, maxBytes: MACHINE_QUOTA_FACTOR * 40_000 };
+  const storeLimits = { ...DEFAULT_STORE_LIMITS, maxBytes: STATE_QUOTA_FACTOR * 40_000 };
   const cluster = await start(scene, { storeLimits });
   await cluster.act(["schedule", "t", 1000, "fill", 500]);
   await scene.until(cluster.client.put("k", "x".repeat(storeLimits.maxBytes)));

@@ -1,12 +1,11 @@
+import { memoryOfKeys } from "../protocol/quota.ts";
+
 const MIB = 1024 * 1024;
 
-/*
- * Constants of the memory estimate. The per-key overhead is small, because a backup's size already
- * covers most of a key's memory.
- */
 const BASE_BYTES = 224 * MIB;
 const SIZE_FACTOR = 1.125;
-const BYTES_PER_KEY = 64;
+/** What a backup holds for each key beside its name and value. */
+const BACKUP_BYTES_PER_KEY = 64;
 /**
  * The memory allowed for the node itself while an application (a user's state machine) loads its
  * state from the backup. The node is idle then, and needs under 96 MiB. On top of this, the
@@ -26,10 +25,11 @@ export function refuseForMemory(
   limitBytes: number | undefined,
 ): string | null {
   const { sizeBytes, keys, applicationBytes = 0 } = backup;
+  const payloadBytes = sizeBytes - BACKUP_BYTES_PER_KEY * keys;
+  const storeBytes = memoryOfKeys({ payloadBytes, keyCount: keys });
   const applicationLoadBytes =
-    IDLE_BYTES + SIZE_FACTOR * (sizeBytes - applicationBytes) + 2 * applicationBytes;
-  const neededBytes =
-    Math.max(BASE_BYTES + SIZE_FACTOR * sizeBytes, applicationLoadBytes) + BYTES_PER_KEY * keys;
+    IDLE_BYTES + SIZE_FACTOR * (storeBytes - applicationBytes) + 2 * applicationBytes;
+  const neededBytes = Math.max(BASE_BYTES + SIZE_FACTOR * storeBytes, applicationLoadBytes);
   if (limitBytes === undefined || neededBytes <= limitBytes) return null;
   const [needed, limit] = [Math.ceil(neededBytes / MIB), Math.floor(limitBytes / MIB)];
   return (

@@ -1,10 +1,18 @@
 /* Advice for a full store, shared by a node's messages and the CLI's reports. */
 import { formatBytes } from "./format-bytes.ts";
 import type { NodeStatus } from "../protocol/node-status.ts";
+import { STATE_QUOTA_FACTOR } from "../protocol/quota.ts";
+
+/** A state that takes less of the store than this is not worth shrinking. */
+const STATE_SHARE_MIN = 1 / 16;
+
+/** The sizing guide's rule for the disk: two snapshots, and a log as large as one. */
+const DISK_BASE_BYTES = 256 * 1024 * 1024;
+const DISK_BYTES_PER_QUOTA_BYTE = 3;
 
 type StoreContents = Pick<
   NodeStatus,
-  "keyCount" | "stateMachineLog" | "stateMachineBytes" | "stateMachineMaxBytes"
+  "keyCount" | "storeBytes" | "stateMachineLog" | "stateMachineBytes" | "stateMachineMaxBytes"
 >;
 
 /** Whether a state counts against the quota. It may do so before it has been measured. */
@@ -28,10 +36,25 @@ export function describeStateSize(store: StoreContents): string | null {
   return `${formatBytes(stateMachineBytes, "binary")} of ${room}`;
 }
 
-/** How to free a part of the quota. It names only what the store holds. */
+/** How to free a part of the quota. It names only what fills the store. */
 export function quotaRemedy(store: StoreContents): string {
-  if (!countsStateMachine(store)) return "delete keys";
+  const { keyCount, storeBytes = 0, stateMachineBytes } = store;
+  const isStateSmall =
+    keyCount > 0 && STATE_QUOTA_FACTOR * (stateMachineBytes ?? 0) < STATE_SHARE_MIN * storeBytes;
+  if (!countsStateMachine(store) || isStateSmall) return "delete keys";
   const size = describeStateSize(store);
   const shrink = `shrink the state machine's state${size === null ? "" : ` (${size})`}`;
-  return store.keyCount === 0 ? shrink : `${shrink} or delete keys`;
+  return keyCount === 0 ? shrink : `${shrink} or delete keys`;
+}
+
+/** A warning if a node's disk is too small for its quota, and the store already needs half of it. */
+export function describeSmallDisk(
+  status: Pick<NodeStatus, "storeBytes" | "storeMaxBytes" | "diskBytes">,
+): string | null {
+  const { storeBytes = 0, storeMaxBytes = 0, diskBytes = null } = status;
+  const neededBytes = DISK_BASE_BYTES + DISK_BYTES_PER_QUOTA_BYTE * storeMaxBytes;
+  if (diskBytes === null || diskBytes >= neededBytes) return null;
+  if (DISK_BYTES_PER_QUOTA_BYTE * storeBytes < diskBytes / 2) return null;
+  const [size, needed] = [diskBytes, neededBytes].map((bytes) => formatBytes(bytes, "binary"));
+  return `has a disk of ${size}, but a full store needs ${needed}: enlarge the disk, or set a lower store-max-bytes`;
 }

@@ -532,7 +532,7 @@ function shrinkAdvice(fullDiskNodes: readonly NodeReport[], report: UnassessedRe
 }
 
 /** The fraction of its quota at which the store counts as nearly full. */
-const STORE_WARNING_FRACTION = 0.8;
+export const STORE_WARNING_FRACTION = 0.8;
 
 function storeQuotaWarning({ leader }: UnassessedReport): string[] {
   const status = leaderStatus({ leader });

@@ -187,6 +187,7 @@ function quotaFields(status: NodeStatus): Record<string, JsonValue> {
   return {
     storeBytes: jsonCount(status.storeBytes ?? 0),
     storeMaxBytes: jsonCount(status.storeMaxBytes ?? 0),
+    diskBytes: jsonCount(status.diskBytes ?? null),
     stateMachineBytes: jsonCount(status.stateMachineBytes ?? null),
     stateMachineMaxBytes: jsonCount(status.stateMachineMaxBytes ?? null),
     stateMachineActivity: activityFields(status),

@@ -20,6 +20,12 @@ import {
   printBusiestClients,
 } from "../../why/busiest-clients.ts";
 import {
+  findLargestPrefixes,
+  type LargestPrefixes,
+  prefixFields,
+  printLargestPrefixes,
+} from "../../why/largest-prefixes.ts";
+import {
   createNodeClient,
   type ObservedCluster,
   observeTarget,
@@ -59,7 +65,10 @@ async function collectEvidence({ context, target, report }: ObservedCluster): Pr
 function printAnswer(
   { printer }: CommandContext,
   { problemExists: hasProblem, verdict, causes, facts }: Answer,
-  busiest?: BusiestClients,
+  {
+    busiest,
+    largest,
+  }: { readonly busiest?: BusiestClients; readonly largest?: LargestPrefixes } = {},
 ): void {
   const { paint, hints } = printer;
   const statusIcon = hasProblem
@@ -73,6 +82,7 @@ function printAnswer(
   }
   if (facts.length > 0) printer.line(paint("dim", ["The nodes report:", ...facts].join("\n  ")));
   if (busiest !== undefined) printBusiestClients(printer, busiest);
+  if (largest !== undefined) printLargestPrefixes(printer, largest);
   const causeFields = causes.map(({ code, text, remedy }) => ({
     code,
     text,
@@ -84,13 +94,26 @@ function printAnswer(
     causes: causeFields,
     facts,
     ...(busiest === undefined ? {} : { clients: busiest.clients.map((one) => ({ ...one })) }),
+    ...(largest === undefined ? {} : { prefixes: largest.prefixes.map(prefixFields) }),
   });
 }
 
 async function explainSlowness(context: CommandContext): Promise<void> {
   const observed = await observeTarget(context);
   const answer = whySlow(await collectEvidence(observed), Date.now());
-  printAnswer(context, answer, await findBusiestClients(observed));
+  printAnswer(context, answer, { busiest: await findBusiestClients(observed) });
+}
+
+/** For the diagnoses that can find a full store. */
+async function explainWithPrefixes(
+  context: CommandContext,
+  analyze: (evidence: Evidence) => Answer,
+): Promise<void> {
+  const observed = await observeTarget(context);
+  const answer = analyze(await collectEvidence(observed));
+  const search = () => findLargestPrefixes(observed);
+  const largest = await context.printer.progressDuring("measuring the keys", search);
+  printAnswer(context, answer, { largest });
 }
 
 export function addWhyCommand({ program, runAction }: CommandLine): void {
@@ -124,12 +147,13 @@ export function addWhyCommand({ program, runAction }: CommandLine): void {
     .action(() => runAction(explainSlowness));
   whyCommand
     .command("read-only")
-    .summary("explain why writes are rejected")
-    .action(() => runDiagnosis(whyReadOnly));
+    .summary("explain why writes are rejected, and what fills the store")
+    .action(() => runAction((context) => explainWithPrefixes(context, whyReadOnly)));
   // This must come last, or the subcommands above would inherit `allowExcessArguments`.
   whyCommand.allowExcessArguments().action(() => {
     if (whyCommand.args.length === 0) {
-      return runDiagnosis((evidence) => diagnose(evidence, Date.now()));
+      const analyze = (evidence: Evidence): Answer => diagnose(evidence, Date.now());
+      return runAction((context) => explainWithPrefixes(context, analyze));
     }
     throw new CommandError("usage", `why: there is no topic "${whyCommand.args.join(" ")}"`, {
       why: [`topics: ${whyCommand.commands.map((topic) => topic.name()).join(", ")}`],

@@ -22,8 +22,8 @@ export interface NodeParts {
     KvStateMachine,
     "revision" | "compactRevision" | "requestedCompaction" | "level" | "isLoading" | "openView"
   >;
-  /** The quota of the store. */
-  readonly storeMaxBytes: number;
+  /** The most keys and values, old ones included, that the store has room for. */
+  readonly payloadMaxBytes: () => number;
   /** Whether the node runs in slow mode (`quorate up --slow`), which needs longer timeouts. */
   readonly isSlowMode?: boolean;
   /** The node's certificate, which signs tokens. Null for a plaintext node. */

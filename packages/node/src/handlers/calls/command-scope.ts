@@ -2,6 +2,7 @@ import {
   type BoundHandler,
   isCallName,
   LIMITS,
+  quotaOfChange,
   readReplyValue,
   type StateMachineCode,
   StoredDigits,
@@ -125,11 +126,15 @@ export class CommandScope {
 
   /** Call when the handler has returned. Charges what the keys add to a full store, in the state's measure. */
   settleKeys(view: KeyView): void {
-    const { keyCosts, room } = this.#terms;
-    if (this.writes === null || keyCosts === undefined || room.kind === "free") return;
+    const { keyCosts } = this.#terms;
+    if (this.writes === null || keyCosts === undefined) return;
     view.prefetch(this.writes.values.keys());
-    const addedBytes = this.writes.addedBytes(keyCosts.keyMinBytes, (key) => view.get(key));
-    this.#transaction.chargedBytes = Math.ceil(addedBytes / keyCosts.quotaFactor);
+    const change = this.writes.changeOfTotals((key) => view.get(key));
+    const excusedBytes = keyCosts.excusedBytesPerKey * this.writes.values.size;
+    const onlyLengthens = change.keyCount === 0 && change.payloadBytes > 0;
+    if (onlyLengthens && change.payloadBytes <= excusedBytes) return;
+    const addedBytes = quotaOfChange(keyCosts.keys, change, keyCosts.quota);
+    this.#transaction.chargedBytes = Math.ceil(addedBytes / keyCosts.stateFactor);
   }
 
   removeTimer(id: string): boolean {

@@ -5,11 +5,12 @@
 import type { FullRoom } from "../messages/call-batch.ts";
 import type { CallTransaction } from "../object-state/call-transaction.ts";
 
-const STATE_IS_FULL = "it would grow the state, which has reached its limit";
+const STATE_IS_FULL =
+  "it would grow the state, and the quota that it shares with the keys is used up";
 const STORE_IS_FULL =
   "its keys and changes would grow the store, whose keys and state have reached their limit";
 const REMEDY =
-  "delete something, or raise the nodes' memory limit or their setting store-max-bytes";
+  "delete what quorate why read-only shows, or raise the nodes' memory limit or their setting store-max-bytes";
 const NO_REFILL =
   "The state is so far beyond its limit that removed objects do not refill the reserve until it shrinks, or the members restart";
 

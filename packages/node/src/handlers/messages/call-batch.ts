@@ -1,4 +1,4 @@
-import type { FailureCause } from "@quorate/wire";
+import type { FailureCause, KeyQuota, KeyTotals } from "@quorate/wire";
 import type { CallKind } from "../../kv/machine/encoded-state.ts";
 import type { KeyAnswer, KeyRead } from "../../kv/machine/handler-reads.ts";
 import type { StateUpdate } from "../../kv/machine/state-journal.ts";
@@ -88,6 +88,16 @@ export interface FullRoom {
   readonly reserveBytes: number;
 }
 
+export interface KeyCosts {
+  /** The store's keys, without the outcomes that are not applied yet. */
+  readonly keys: KeyTotals;
+  readonly quota: KeyQuota;
+  /** How many times the state counts against the quota. */
+  readonly stateFactor: number;
+  /** By how much a command that adds no key may lengthen each value, as when a number gains a digit. */
+  readonly excusedBytesPerKey: number;
+}
+
 export interface CommandTerms {
   /** The `index` that the first command gets. */
   readonly index: number;
@@ -97,8 +107,8 @@ export interface CommandTerms {
   readonly draft?: DraftTerms;
   readonly outcomeMaxBytes: number;
   readonly room: Room;
-  /** How keys count against the state's limit. Default: not at all. */
-  readonly keyCosts?: { readonly keyMinBytes: number; readonly quotaFactor: number };
+  /** How keys count against a full state's limit. Absent while there is room. */
+  readonly keyCosts?: KeyCosts | undefined;
   /** By position. The result of a timer that is not the next one due is empty, and must not be logged. */
   readonly timers?: readonly (TimerMark | null)[] | undefined;
 }

@@ -1,4 +1,4 @@
-import { EXPIRY_MAX_MS, LIMITS, TTL_MAX_MS } from "@quorate/wire";
+import { EXPIRY_MAX_MS, type KeyTotals, LIMITS, TTL_MAX_MS } from "@quorate/wire";
 import { byteStringOf, checkKey, quoteKey } from "./byte-strings.ts";
 import { endOfRecord, RECORD_HEADER_BYTES } from "../encoding/records.ts";
 
@@ -55,15 +55,19 @@ export class KeyWrites {
     this.#add(key, null);
   }
 
-  /** By how much the writes grow the store, where a key counts at least `keyMinBytes`. */
-  addedBytes(keyMinBytes: number, valueBefore: (key: string) => string | null): number {
-    const cost = (key: string, value: string | null): number =>
-      value === null ? 0 : Math.max(keyMinBytes, sizeOf(key, value));
-    let sizeBytes = 0;
+  /** What the writes add to the store. Either total may be negative. */
+  changeOfTotals(valueBefore: (key: string) => string | null): KeyTotals {
+    const change = { payloadBytes: 0, keyCount: 0 };
+    const count = (sign: number, key: string, value: string | null): void => {
+      if (value === null) return;
+      change.payloadBytes += sign * sizeOf(key, value);
+      change.keyCount += sign;
+    };
     for (const [key, value] of this.values) {
-      sizeBytes += cost(key, value) - cost(key, valueBefore(key));
+      count(1, key, value);
+      count(-1, key, valueBefore(key));
     }
-    return sizeBytes;
+    return change;
   }
 
   /** Two records for each write: `u8 kind | u48 time, if the kind has one | key`, and the value. Logs contain them. */

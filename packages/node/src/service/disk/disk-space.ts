@@ -106,6 +106,12 @@ export class DiskSpace implements SnapshotDiskSpace, DriverObserver<unknown> {
     return this.#snapshotRetryAtMs !== null || this.#freeBytesWithNextSnapshot < this.#marginBytes;
   }
 
+  /** The size of the file system, or null if it is unknown. */
+  get totalBytes(): number | null {
+    const { totalBytes } = this.#space;
+    return totalBytes === Infinity ? null : clampToNonNegativeSafeInteger(totalBytes);
+  }
+
   get expectedSnapshotBytes(): number {
     return this.#snapshotSize.bytes;
   }

@@ -1,8 +1,11 @@
-import type { Room } from "../../handlers/messages/call-batch.ts";
+import type { KeyCosts, Room } from "../../handlers/messages/call-batch.ts";
 import type { StateJournal } from "../../kv/machine/state-journal.ts";
 import {
+  freeQuotaBytes,
   isSizeUnknown,
-  MACHINE_QUOTA_FACTOR,
+  quotaOf,
+  stateFactorOf,
+  stateLimitBytes,
   stateRoomBytes,
 } from "../../kv/state/store-limits.ts";
 import type { Timer } from "../../ports/clock.ts";
@@ -18,6 +21,9 @@ const OVERSHOOT_SHARE = 1 / 4;
 const UNMERGED_MAX_MS = 10_000;
 /** The reserve for commands with `allowWhenFull`, as a share of the state's limit. */
 const RESERVE_SHARE = 1 / 16;
+/** In a full store, values may still grow by this much, until it is this share beyond its quota. */
+const LENGTHENING_BYTES = 16;
+const LENGTHENING_SHARE = 1 / 32;
 /** More than the two margins by which a full state can grow before a merge shows it. */
 const FAR_OVERGROWN_MARGINS = 3;
 /** Near the limit a merge is always due, so one is followed by this multiple of its duration. */
@@ -64,6 +70,18 @@ export class JournalMerger {
     // The reserve cannot explain that much growth.
     if (this.#grownBytes > 2 * reserveBytes) return { kind: "overgrown", reserveBytes };
     return { kind: "full", reserveBytes };
+  }
+
+  get keyCosts(): KeyCosts {
+    const { store, config } = this.#node;
+    const quota = quotaOf(store, config.storeLimits);
+    const excessBytes = -freeQuotaBytes(store, config.storeLimits);
+    return {
+      keys: { payloadBytes: store.payloadBytes, keyCount: store.keyCount },
+      quota,
+      stateFactor: stateFactorOf(quota),
+      excusedBytesPerKey: excessBytes < LENGTHENING_SHARE * quota.maxBytes ? LENGTHENING_BYTES : 0,
+    };
   }
 
   /** Whether commands must wait, because their effects outpace merging, or it must first show the size. */
@@ -186,7 +204,7 @@ export class JournalMerger {
   }
 
   get #limitBytes(): number {
-    return this.#node.config.storeLimits.maxBytes / MACHINE_QUOTA_FACTOR;
+    return stateLimitBytes(this.#node.config.storeLimits);
   }
 
   get #roomBytes(): number {

@@ -1,19 +1,24 @@
-import { quotaRemedy } from "@quorate/wire";
+import { KEY_OVERHEAD_BYTES, quotaOfKeys, quotaRemedy } from "@quorate/wire";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
+import type { StateJournal } from "../../kv/machine/state-journal.ts";
 import { tooManyLeasesMessage } from "../../kv/state/lease-table.ts";
 import type { StoreLimits } from "../../kv/state/store-limits.ts";
 import {
   leaseAndReplyLimits,
   GUARANTEED_REPLIES_PER_SESSION,
-  bytesAgainstQuota,
+  bytesOverAllowance,
+  freeQuotaBytes,
   isSizeUnknown,
-  overQuotaAllowanceBytes,
+  quotaOf,
   storeContents,
 } from "../../kv/state/store-limits.ts";
 import type { BackupRequests } from "../backup/backup-requests.ts";
 import type { Refusal } from "../refusal.ts";
 import type { WriteRequest } from "./write-requests.ts";
 import { growsStore } from "../request-traits.ts";
+
+/** Beyond this many writes that wait for a merge, they begin to wait anew. */
+const AWAITING_WRITES_MAX = 16_384;
 
 /**
  * Rejects writes that would grow a full store, or exceed the limit on leases or on the replies that
@@ -25,6 +30,8 @@ export class StoreQuota {
   readonly #limits: StoreLimits;
   readonly #backupRequests: BackupRequests | undefined;
   readonly #countLimits: ReturnType<typeof leaseAndReplyLimits>;
+  /** For each write that a full store has refused: where the state's journal ended at its first attempt. */
+  readonly #awaitedEnds = new WeakMap<StateJournal, Map<string, number>>();
 
   /**
    * `backups` reports how many bytes of old values are kept in memory for backups in progress.
@@ -82,28 +89,49 @@ export class StoreQuota {
 
   /** Deletes and compaction are always allowed. */
   #checkBytes(request: WriteRequest): Refusal | null {
-    const { maxBytes, keyMinBytes } = this.#limits;
     if (isSizeUnknown(this.#store, this.#limits) && growsStore(request)) {
       return {
         code: "overloaded",
         message: "the node is still measuring its state machine's state: retry",
       };
     }
-    if (bytesAgainstQuota(this.#store, this.#limits) < maxBytes) {
-      return this.#checkUnfreedVersions(request);
-    }
+    if (freeQuotaBytes(this.#store, this.#limits) > 0) return this.#checkUnfreedVersions(request);
     if (!growsStore(request)) return null;
-    const isFullByKeyCount = bytesAgainstQuota(this.#store, {}) < maxBytes;
-    const cause = isFullByKeyCount ? `each key counts as ${keyMinBytes} bytes, so ` : "";
-    const remedy = cause + quotaRemedy(storeContents(this.#store, this.#limits));
+    const contents = storeContents(this.#store, this.#limits);
     const message =
-      `the store has reached its limit of ${maxBytes} bytes (the nodes' setting store-max-bytes): ${remedy}; ` +
-      "reads and deletes still work";
-    // Only a merge shows whether commands have shrunk the state. Without the reason, clients retry.
-    const mayHaveRoom =
-      (this.#store.machine?.journal?.effectsBytes ?? 0) > 0 &&
-      (storeContents(this.#store, this.#limits).stateMachineMaxBytes ?? 0) > 0;
+      `the store has reached its limit of ${contents.storeMaxBytes} bytes (the nodes' setting store-max-bytes): ` +
+      `${this.#costOfSmallKeys()}${quotaRemedy(contents)}; reads and deletes still work`;
+    // Without the reason, clients retry.
+    const mayHaveRoom = (contents.stateMachineMaxBytes ?? 0) > 0 && this.#awaitsMerge(request);
     return { code: "storageFull", ...(mayHaveRoom ? {} : { reason: "storeQuota" }), message };
+  }
+
+  /** Explains a store that is full although its keys and values are much smaller than the quota. */
+  #costOfSmallKeys(): string {
+    const quota = quotaOf(this.#store, this.#limits);
+    const { maxBytes, keyMinBytes } = quota;
+    const overheadBytes = quotaOfKeys(this.#store, quota) - this.#store.payloadBytes;
+    if (overheadBytes < maxBytes / 8) return "";
+    return keyMinBytes === undefined
+      ? `each key takes ${KEY_OVERHEAD_BYTES} bytes beside its name and value, so `
+      : `each key counts as ${keyMinBytes} bytes until the upgrade is finished, so `;
+  }
+
+  /**
+   * Whether commands from before this write's first attempt may have shrunk the state, which only a
+   * merge shows. Later ones do not count, or a busy state machine would keep the write waiting.
+   */
+  #awaitsMerge(request: WriteRequest): boolean {
+    const journal = this.#store.machine?.journal ?? null;
+    const session = "session" in request ? (request.session ?? null) : null;
+    if (journal === null) return false;
+    if (session === null) return journal.effectsBytes > 0;
+    const ends = this.#awaitedEnds.getOrInsertComputed(journal, () => new Map());
+    if (ends.size >= AWAITING_WRITES_MAX) ends.clear();
+    const id = `${session.sessionId}/${session.serial}`;
+    if (ends.getOrInsert(id, journal.end) > journal.end - journal.effectsBytes) return true;
+    ends.delete(id);
+    return false;
   }
 
   /**
@@ -111,8 +139,7 @@ export class StoreQuota {
    * (`isSweepBehind`).
    */
   get isFreeingRoom(): boolean {
-    const ceilingBytes = this.#limits.maxBytes + overQuotaAllowanceBytes(this.#limits);
-    const bytesOverCeiling = this.#store.usedBytes - ceilingBytes;
+    const bytesOverCeiling = bytesOverAllowance(this.#store, this.#limits);
     if (bytesOverCeiling < 0 || bytesOverCeiling < (this.#backupRequests?.retainedBytes ?? 0)) {
       return false;
     }

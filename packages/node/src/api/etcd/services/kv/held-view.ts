@@ -31,7 +31,7 @@ export async function withHeldView<Result>(
   use: (view: RangeView) => Promise<Result>,
 ): Promise<Result> {
   const view = openView(backend, NO_LISTENER);
-  view.holdWithin(backend.parts.storeMaxBytes);
+  view.holdWithin(backend.parts.payloadMaxBytes());
   try {
     return await use(view);
   } finally {
@@ -51,7 +51,7 @@ export async function withSendGracePeriod<Result>(
   view: RangeView,
   send: () => Promise<Result>,
 ): Promise<Result> {
-  const timer = parts.clock.after(SEND_GRACE_MS, () => view.yieldToWrites(parts.storeMaxBytes));
+  const timer = parts.clock.after(SEND_GRACE_MS, () => view.yieldToWrites(parts.payloadMaxBytes()));
   try {
     return await send();
   } finally {

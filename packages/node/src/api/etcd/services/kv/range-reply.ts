@@ -204,7 +204,9 @@ export class RangeReply {
       },
       onLost: () => this.#endWaitForSend(),
     });
-    if (this.#restarts > 0 || deletion !== undefined) view.holdWithin(backend.parts.storeMaxBytes);
+    if (this.#restarts > 0 || deletion !== undefined) {
+      view.holdWithin(backend.parts.payloadMaxBytes());
+    }
     return view;
   }
 
