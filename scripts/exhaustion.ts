@@ -1,10 +1,9 @@
 /** Proves that no client can exhaust or stall a full node under a real memory limit. */
 import "@quorate/testkit/private-environment";
 import "./terminal/closed-output.ts";
-import { availableParallelism } from "node:os";
 import { Terminal } from "./deploy/terminal.ts";
 import { proveExhaustion } from "./exhaustion/exhaustion-proof.ts";
-import { LimitedCluster } from "./exhaustion/limited-cluster.ts";
+import { LimitedCluster, SHARED_CORES_ELECTION_MS } from "./exhaustion/limited-cluster.ts";
 import { limitNodes } from "./exhaustion/memory-cgroup.ts";
 import { proveInFolder } from "./prove/parts.ts";
 import { readOptions } from "./terminal/read-options.ts";
@@ -21,12 +20,6 @@ const HELP = `Usage: node --conditions=@quorate/source scripts/exhaustion.ts [op
 
 Three secure nodes run under a limit of 512 MiB each. It is skipped unless it may create cgroups.
 `;
-
-/**
- * Three flooded nodes and their clients need a core each. With fewer, a leader can wait for one for
- * longer than the default election timeout, which says nothing about what a client can cost it.
- */
-const SHARED_CORES_ELECTION_MS = availableParallelism() < 4 ? "1500" : undefined;
 
 async function main(): Promise<number> {
   const { values } = readOptions("scripts/exhaustion.ts", {

@@ -9,7 +9,8 @@ import { pathToFileURL } from "node:url";
 import { QuorateClient } from "@quorate/client/lib";
 import { report, Terminal } from "./deploy/terminal.ts";
 import { LimitedCluster, type LimitedNode } from "./exhaustion/limited-cluster.ts";
-import { limitNodes, type MemoryCgroup } from "./exhaustion/memory-cgroup.ts";
+import { freezeUntilBehind, waitUntil } from "./exhaustion/frozen-follower.ts";
+import { limitNodes, watchMemory } from "./exhaustion/memory-cgroup.ts";
 import { proveInFolder } from "./prove/parts.ts";
 import { requireFreePorts } from "./terminal/own-ports.ts";
 import { readOptions } from "./terminal/read-options.ts";
@@ -53,12 +54,6 @@ interface Stage {
 const each = (count: number, run: () => Promise<void>): Promise<unknown> =>
   Promise.all(Array.from({ length: count }, run));
 
-async function waitUntil(what: string, isDone: () => Promise<boolean>): Promise<void> {
-  for (const endMs = Date.now() + 900_000; !(await isDone().catch(() => false)); await sleep(500)) {
-    assert.ok(Date.now() < endMs, `waited in vain for ${what}`);
-  }
-}
-
 async function restartLeader({ cluster }: Stage): Promise<string> {
   const { nodeId } = await cluster.leaderStatus();
   const { daemon } = cluster.nodes.find((node) => node.daemon.id === nodeId) as LimitedNode;
@@ -70,28 +65,6 @@ async function restartLeader({ cluster }: Stage): Promise<string> {
     async () => (await cluster.admin.status(daemon.address)).leaderId !== null,
   );
   return nodeId;
-}
-
-/** It loads the snapshot while it still holds its old state, which is a member's peak. */
-async function freezeFollower({ cluster }: Stage, id: string): Promise<void> {
-  const frozen = cluster.nodes.find((node) => node.daemon.id === id) as LimitedNode;
-  const running = cluster.nodes.filter((node) => node !== frozen);
-  const other = running[0] as LimitedNode;
-  const statusOf = ({ native }: LimitedNode) => cluster.admin.status(native);
-  frozen.daemon.pause();
-  await sleep(10_000);
-  const { lastLogIndex } = await statusOf(other);
-  await waitUntil("the log's compaction", async () =>
-    (await Promise.all(running.map(statusOf))).every(
-      ({ firstLogIndex }) => firstLogIndex > lastLogIndex,
-    ),
-  );
-  const { commitIndex } = await statusOf(other);
-  frozen.daemon.resume();
-  await waitUntil(
-    "the frozen follower",
-    async () => (await statusOf(frozen)).lastApplied > commitIndex,
-  );
 }
 
 async function proveAccounts(stage: Stage, durationMs: number): Promise<string> {
@@ -108,8 +81,8 @@ async function proveAccounts(stage: Stage, durationMs: number): Promise<string> 
     await sleep(0.3 * durationMs);
     const restarted = await restartLeader(stage);
     await sleep(0.2 * durationMs);
-    // It holds the most memory, because it has also read its log from the disk.
-    await freezeFollower(stage, restarted);
+    const catchUp = await freezeUntilBehind(cluster, restarted);
+    await catchUp();
   };
   const transfers = each(CALLERS, async () => {
     for (; !(isOver as boolean); count++) {
@@ -162,22 +135,6 @@ async function proveDeadlines(stage: Stage, count: number): Promise<string> {
   assert.equal(await countOf("due/"), 0);
   for await (const record of client.range({ prefix: "rung/" })) assert.equal(record.text(), "1");
   return `${count} deadlines ran once each`;
-}
-
-/** Returns a function that says how much memory the nodes took at most. */
-function watchMemory(
-  limits: readonly MemoryCgroup[],
-  resources: AsyncDisposableStack,
-): () => string {
-  let peaks = limits.map(() => 0);
-  const timer = setInterval(() => {
-    peaks = limits.map(({ usedBytes, cachedBytes }, at) =>
-      Math.max(peaks[at] ?? 0, usedBytes - cachedBytes),
-    );
-  }, 200).unref();
-  resources.defer(() => clearInterval(timer));
-  return () =>
-    `without cached files, the nodes took up to ${peaks.map((bytes) => bytes >>> 20).join(", ")} MiB`;
 }
 
 async function main(): Promise<number> {

@@ -1,18 +1,14 @@
 import assert from "node:assert/strict";
-import { fork } from "node:child_process";
-import { once } from "node:events";
-import { setPriority } from "node:os";
-import { join } from "node:path";
 import { eventually } from "@quorate/testkit/eventually";
 import { scrape } from "../../packages/node/test/monitoring/scrape.ts";
 import { memoryBytes } from "../bench/costs.ts";
 import { report } from "../deploy/terminal.ts";
-import { type GreedyPlan, INTERNAL_ERRORS } from "./greedy-plan.ts";
+import { addGreedyUsers, startFlood } from "./flood.ts";
+import type { GreedyPlan } from "./greedy-plan.ts";
 import type { LimitedCluster, LimitedNode } from "./limited-cluster.ts";
 import { runSteadyClient } from "./steady-client.ts";
 
 const MIB = 1024 * 1024;
-const GREEDY_RIGHTS = "--read data/ --readwrite key-";
 
 export interface ProofOptions extends Pick<GreedyPlan, "seed" | "only"> {
   readonly durationMs: number;
@@ -25,38 +21,20 @@ export async function proveExhaustion(
   await cluster.start();
   const { admin, clusterKey } = cluster;
   const app = await cluster.addUser("app", "--read data/ --readwrite app/");
-  const users = {
-    first: (await cluster.addUser("first", GREEDY_RIGHTS)).tls,
-    second: (await cluster.addUser("second", GREEDY_RIGHTS)).tls,
-    stranger: { ca: app.tls.ca },
-  };
+  const users = await addGreedyUsers(cluster);
   await cluster.fill();
   const before = await cluster.leaderStatus();
   report("ok", `${cluster.nodes.length} secure nodes hold ${mib(before.storeBytes ?? 0)} each`);
-  const nodes = cluster.nodes
-    .toSorted(
-      (a, b) => Number(b.daemon.id === before.leaderId) - Number(a.daemon.id === before.leaderId),
-    )
-    .map(({ native, etcd }) => ({ native, etcd }));
-
-  const plan: GreedyPlan = { ...options, nodes, users, revision: before.revision };
-  const greedy = fork(join(import.meta.dirname, "greedy-clients.ts"), [JSON.stringify(plan)]);
-  const exited = once(greedy, "exit");
-  // On hosts of their own, they would not compete with the nodes for a processor.
-  setPriority(greedy.pid ?? 0, 10);
-  let counts: object = {};
-  greedy.on("message", (message: object) => (counts = message));
+  await using flood = startFlood(cluster, before, { ...options, users });
+  const { nodes } = flood;
   const steady = await runSteadyClient({
     ...options,
     ...app,
     nodes,
     clusterKey,
     credentials: app.path,
-  }).finally(() => greedy.kill("SIGKILL"));
-  assert.deepEqual(await exited, [null, "SIGKILL"], "the greedy clients ended by themselves");
-  report("ok", `the greedy clients: ${JSON.stringify(counts)}`);
-
-  assert.ok(!(INTERNAL_ERRORS in counts), "a generated request got an internal error");
+  });
+  await flood.stop();
   for (const node of cluster.nodes) await checkNode(node, options.only.length === 0);
   for (const { native } of nodes) {
     assert.equal(
@@ -71,7 +49,10 @@ export async function proveExhaustion(
   report("ok", `all ${steady.requests} steps of the well-behaved client succeeded; ${slowest}`);
 }
 
-async function checkNode({ daemon, http }: LimitedNode, mustExhaustBudget: boolean): Promise<void> {
+export async function checkNode(
+  { daemon, http }: LimitedNode,
+  mustExhaustBudget: boolean,
+): Promise<void> {
   assert.ok(daemon.isRunning, `${daemon.id} ended with ${daemon.lastExit}\n${daemon.outputTail}`);
   const samples = await eventually(`${daemon.id} to get its budget back`, async () => {
     const all = await scrape(http);

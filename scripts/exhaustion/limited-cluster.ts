@@ -1,3 +1,4 @@
+import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import type { NodeStatus } from "@quorate/wire";
 import { QuorateClient, readCredentials } from "@quorate/client/lib";
@@ -10,7 +11,14 @@ import { CLUSTER_ID, type NodeAddresses } from "./greedy-plan.ts";
 import type { MemoryCgroup } from "./memory-cgroup.ts";
 
 /** The well-behaved client must be able to write. */
-const FREE_BYTES = 3_000_000;
+export const FREE_BYTES = 3_000_000;
+
+/**
+ * Three flooded nodes and their clients need a core each. With fewer, a leader can wait for one for
+ * longer than the default election timeout, which says nothing about what a client can cost it.
+ */
+export const SHARED_CORES_ELECTION_MS: string | undefined =
+  availableParallelism() < 4 ? "1500" : undefined;
 
 export interface LimitedNode extends NodeAddresses {
   readonly http: string;

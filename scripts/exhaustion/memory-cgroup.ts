@@ -118,3 +118,22 @@ export function placeForLimits(own: string): {
   const v2 = /^0::(?<path>.*)$/mu.exec(own)?.groups?.["path"] ?? "/";
   return { parent: join("/sys/fs/cgroup", dirname(v2)), limitFile: "memory.max" };
 }
+
+/** Returns a function that says how much memory the nodes took at most since its last call. */
+export function watchMemory(
+  limits: readonly MemoryCgroup[],
+  resources: AsyncDisposableStack,
+): () => string {
+  let peaks = limits.map(() => 0);
+  const timer = setInterval(() => {
+    peaks = limits.map(({ usedBytes, cachedBytes }, at) =>
+      Math.max(peaks[at] ?? 0, usedBytes - cachedBytes),
+    );
+  }, 200).unref();
+  resources.defer(() => clearInterval(timer));
+  return () => {
+    const sizes = peaks.map((bytes) => Math.floor(bytes / 2 ** 20));
+    peaks = limits.map(() => 0);
+    return `without cached files, the nodes took up to ${sizes.join(", ")} MiB`;
+  };
+}

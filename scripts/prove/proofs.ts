@@ -142,6 +142,12 @@ export const PROOFS: readonly Proof[] = [
     whole: { minutes: 2.5, command: ["exhaustion.ts"] },
   },
   {
+    name: "worst-case",
+    description:
+      "a full store, a flood and a catch-up together, and then a delete of everything, fit a memory limit of 1 GiB",
+    whole: { minutes: 6, command: ["worst-case.ts"] },
+  },
+  {
     name: "full-queue",
     description:
       "a job queue and the costliest generated shapes fill up, lose their leader and are emptied, under a memory limit of 512 MiB",
