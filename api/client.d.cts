@@ -1973,6 +1973,9 @@ declare const STATUS: Structure<{
   differsFrom: Optional<string | null>;
   storeBytes: Optional<number>;
   storeMaxBytes: Optional<number>;
+  payloadBytes: Optional<number | null>;
+  storeRoomBytes: Optional<number | null>;
+  diskBytes: Optional<number | null>;
   compactRevision: Optional<number>;
   oldestRevisionAtMs: Optional<number | null>;
   historyBytes: Optional<number | null>;

@@ -347,7 +347,7 @@ export const anonymousMessageBytes: Limit = {
 export const commandEffectsBytes: Limit = {
   value: 33_554_432,
   unit: "bytes",
-  meaning: "the changes and result of a command, or a 32nd of `store-max-bytes` if that is less",
+  meaning: "the changes and result of a command, or the limit of the state if that is less",
   beyond: { native: "fails the command" },
 };
 export const commandResultBytes: Limit = {
