@@ -57,7 +57,7 @@ export const ETCD_API_MUTANTS: readonly Mutant[] = [
     ...IDLE,
     name: "idle-watch-misses-a-freed-delete",
     file: "packages/node/src/kv/mvcc/version-store.ts",
-    find: "if (this.isDeletion(version)) this.addDeletionToSummary(version, this.compactedDeletes);",
+    find: "if (isDeletion) this.addDeletionToSummary(version, this.compactedDeletes);",
     replace: "",
   },
   {

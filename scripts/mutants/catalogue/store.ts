@@ -26,8 +26,8 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "compaction-takes-the-newest-version",
     file: "packages/node/src/kv/mvcc/version-store.ts",
-    find: "if (!this.#versions.isDeletion(version)) return;\n    const slot",
-    replace: "const slot",
+    find: "if (isDeletion && this.isNewest(version))",
+    replace: "if (this.isNewest(version))",
     test: ETCD_MODEL,
   },
   {

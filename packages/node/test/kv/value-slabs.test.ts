@@ -3,7 +3,7 @@ import { test } from "node:test";
 import * as fc from "fast-check";
 import { SeededRandom } from "@quorate/wire/random";
 import { SLAB_BYTES, ValueSlabs } from "../../src/kv/memory/value-slabs.ts";
-import { bytes, copyOf, StoreUnderTest } from "./store-under-test.ts";
+import { bytes, copyOf, storeAt, StoreUnderTest } from "./store-under-test.ts";
 
 /** Key-value pairs by slot, with their expected values. */
 class SlabsUnderTest {
@@ -134,6 +134,29 @@ test("ValueSlabs: a large value gets its own allocation, which is freed with the
   under.drop(1);
   under.drop(2);
   assert.equal(under.slabs.reservedBytes, 0);
+});
+
+test("KvStateMachine: deleting long keys does not copy them, and neither does loading the deletions", () => {
+  const store = storeAt(2);
+  const keys = Array.from({ length: 2000 }, (_, at) => String(at).padEnd(4000, "k"));
+  for (const key of keys) store.put(key, "");
+  const filledBytes = store.machine.reservedBytes;
+  for (const key of keys) store.delete(key);
+  const recreatedKey = keys[0] ?? "";
+  store.put(recreatedKey, "again");
+  const copy = copyOf(store, 65_536, 65_536);
+  assert.ok(store.machine.reservedBytes < filledBytes + SLAB_BYTES);
+  assert.ok(copy.machine.reservedBytes < filledBytes + 3 * SLAB_BYTES);
+  for (const one of [store, copy]) {
+    const { machine } = one;
+    const { kv } = machine.eventAt(machine.changes.end - 2, false);
+    assert.deepEqual([kv.key, kv.value.length], [bytes(keys.at(-1) ?? ""), 0]);
+    one.apply({ kind: "compact", revision: machine.revision });
+    while (machine.sweep());
+    assert.equal(machine.historyBytes, recreatedKey.length, "the deletion before the last put");
+    assert.ok(machine.reservedBytes < 2 * SLAB_BYTES);
+    assert.deepEqual(copyOf(one).machine.get(bytes(recreatedKey))?.value, bytes("again"));
+  }
 });
 
 test("KvStateMachine: overwriting and deleting does not make memory grow", () => {
