@@ -140,6 +140,18 @@ test("range: yields every record, continuing on another node if the first node s
   assert.equal(range.revision, 20);
 });
 
+test("range: overlapping calls of next get the records in order, and none after return", async (t) => {
+  const client = clientOf(t, await pagingCluster(t));
+  const range = client.range(ALL_KEYS);
+  const first = range.next();
+  const waiting = [range.next(), range.next(), range.next()];
+  await first;
+  const results = await Promise.all([first, ...waiting, range.next()]);
+  assert.equal(results.map(({ value }) => value?.keyText()).join(""), "abcde");
+  await range.return();
+  assert.equal((await range.next()).done, true);
+});
+
 test("range: prefetches exactly one page ahead", async (t) => {
   const group = await pagingCluster(t);
   const client = clientOf(t, group);

@@ -31,13 +31,13 @@ export class RecordPrinter {
   }
 
   /** @param columns This program's own text, which precedes the key on its line. */
-  async key(key: Uint8Array, columns = ""): Promise<void> {
+  key(key: Uint8Array, columns = ""): Promise<void> {
     if (columns !== "") this.#chunks.push(Buffer.from(columns));
-    await this.#add(this.#format(key, visibleText));
+    return this.#add(this.#format(key, visibleText));
   }
 
-  async value(value: Uint8Array): Promise<void> {
-    await this.#add(this.#format(value, visibleLines));
+  value(value: Uint8Array): Promise<void> {
+    return this.#add(this.#format(value, visibleLines));
   }
 
   async record({ key, value }: StoredRecord): Promise<void> {

@@ -1,8 +1,9 @@
 import {
+  type KeyRecord,
+  PackedRecordCursor,
   type RangeReply,
   type RangeRequest,
   type RangeSelection,
-  unpackRecords,
 } from "@quorate/wire";
 import type { ClientCalls } from "../connection/client-calls.ts";
 import { CancellableIterator } from "../runtime/loop-stream.ts";
@@ -44,11 +45,38 @@ export class RangeReader extends CancellableIterator<StoredRecord> implements Re
   revision = 0;
   readonly #calls: ClientCalls;
   readonly #options: RangeReaderOptions;
+  #page: PageCursor | null = null;
+  /** Calls of {@link next} that wait for the generator. Later calls must not overtake them. */
+  #waitingCount = 0;
 
   constructor(calls: ClientCalls, options: RangeReaderOptions) {
     super(options.limits.signal);
     this.#calls = calls;
     this.#options = options;
+  }
+
+  /** Bypasses the generator within a page, because resuming it costs more than the record does. */
+  override next(): Promise<IteratorResult<StoredRecord, undefined>> {
+    const record = this.takeFromPage();
+    if (record !== undefined) return Promise.resolve({ done: false, value: storedRecord(record) });
+    this.#waitingCount += 1;
+    return super.next().finally(() => {
+      this.#waitingCount -= 1;
+    });
+  }
+
+  override return(): Promise<IteratorResult<StoredRecord, undefined>> {
+    // The calls that are waiting keep their records, because the generator has the page too.
+    this.#page = null;
+    return super.return();
+  }
+
+  /**
+   * Takes the next record if it has arrived. It is no copy, and keeps its whole page in memory.
+   * After undefined, call {@link next}.
+   */
+  takeFromPage(): KeyRecord | undefined {
+    return this.#waitingCount === 0 ? this.#page?.take() : undefined;
   }
 
   protected override async *read(signal: AbortSignal): AsyncGenerator<StoredRecord, undefined> {
@@ -62,18 +90,29 @@ export class RangeReader extends CancellableIterator<StoredRecord> implements Re
         throw this.#calls.takeUnreportedHistoryError() ?? historyChangedError(lineage.endReason);
       }
       this.revision = selection.revision === 0 ? page.revision : selection.revision;
-      const kvs = page.packed === undefined ? page.kvs : unpackRecords(page.packed);
-      const nextSelection: RangeSelection | null = this.#nextSelection(selection, { ...page, kvs });
+      const records = cursorOf(page);
+      this.#page = signal.aborted ? null : records;
+      const nextSelection: RangeSelection | null = this.#nextSelection(
+        selection,
+        page.rest,
+        records.count,
+      );
       nextPage = nextSelection === null ? null : this.#requestPage(nextSelection, signal);
       selection = nextSelection ?? selection;
-      for (const record of kvs) yield storedRecord(record);
+      for (let record = records.take(); record !== undefined; record = records.take()) {
+        yield storedRecord(record);
+      }
     }
   }
 
-  #nextSelection(selection: RangeSelection, { rest, kvs }: RangeReply): RangeSelection | null {
+  #nextSelection(
+    selection: RangeSelection,
+    rest: RangeReply["rest"],
+    count: number,
+  ): RangeSelection | null {
     const { limit } = selection;
-    if (rest === null || (limit > 0 && kvs.length >= limit)) return null;
-    const remainingLimit = limit === 0 ? 0 : limit - kvs.length;
+    if (rest === null || (limit > 0 && count >= limit)) return null;
+    const remainingLimit = limit === 0 ? 0 : limit - count;
     return { ...selection, ...rest, revision: this.revision, limit: remainingLimit };
   }
 
@@ -88,6 +127,14 @@ export class RangeReader extends CancellableIterator<StoredRecord> implements Re
     page.catch(() => undefined);
     return page;
   }
+}
+
+type PageCursor = Pick<PackedRecordCursor, "count" | "take">;
+
+function cursorOf({ packed, kvs }: RangeReply): PageCursor {
+  if (packed !== undefined) return new PackedRecordCursor(packed);
+  const records = kvs.values();
+  return { count: kvs.length, take: () => records.next().value };
 }
 
 /**

@@ -15,7 +15,7 @@ import {
   parseReadMode,
   parseRangeSelection,
 } from "./range-options.ts";
-import { RangeReader, type RecordStream } from "./range-reader.ts";
+import { RangeReader } from "./range-reader.ts";
 import { storedValue, type StoredValue } from "../values/stored-record.ts";
 import type { OrDefault } from "../arguments/or-default.ts";
 
@@ -80,7 +80,7 @@ export class Reads {
     );
   }
 
-  range(keys: Keys, options: OrDefault<RangeOptions>): RecordStream {
+  range(keys: Keys, options: OrDefault<RangeOptions>): RangeReader {
     const range = parseKeysArgument(keys, options);
     const passedOptions = new PassedOptions(options, RANGE_OPTIONS, RANGE_RULES);
     const selection = parseRangeSelection(range, passedOptions);

@@ -51,23 +51,47 @@ export function unpackRecords(packed: PackedRecords): KeyRecord[] {
 
 /** Like {@link unpackRecords}, one record at a time. */
 export function visitPackedRecords(
-  { bytes, columns }: PackedRecords,
+  packed: PackedRecords,
   visit: (record: KeyRecord) => void,
 ): void {
-  // Views are created with the Uint8Array constructor, which takes half the time of `subarray`.
-  const { buffer } = bytes;
-  let end = bytes.byteOffset;
-  for (let at = 0; at < columns.length; at += COLUMNS_PER_RECORD) {
-    const keyAt = end;
+  const cursor = new PackedRecordCursor(packed);
+  for (let record = cursor.take(); record !== undefined; record = cursor.take()) visit(record);
+}
+
+/** Unpacks each record only when it is wanted, so that it can die young. */
+export class PackedRecordCursor {
+  /** The number of all records, including those that have been taken. */
+  readonly count: number;
+  readonly #buffer: ArrayBufferLike;
+  readonly #columns: PackedRecords["columns"];
+  #nextColumn = 0;
+  #nextByte: number;
+
+  constructor({ bytes, columns }: PackedRecords) {
+    this.count = columns.length / COLUMNS_PER_RECORD;
+    this.#buffer = bytes.buffer;
+    this.#columns = columns;
+    this.#nextByte = bytes.byteOffset;
+  }
+
+  /** The next record, or undefined at the end. Its key and value are views of the packed bytes. */
+  take(): KeyRecord | undefined {
+    const columns = this.#columns;
+    const at = this.#nextColumn;
+    if (at >= columns.length) return undefined;
+    const keyAt = this.#nextByte;
     const valueAt = keyAt + (columns[at] as number);
-    end = valueAt + (columns[at + 1] as number);
-    visit({
-      key: new Uint8Array(buffer, keyAt, valueAt - keyAt),
+    const end = valueAt + (columns[at + 1] as number);
+    this.#nextColumn += COLUMNS_PER_RECORD;
+    this.#nextByte = end;
+    // Views are created with the Uint8Array constructor, which takes half the time of `subarray`.
+    return {
+      key: new Uint8Array(this.#buffer, keyAt, valueAt - keyAt),
       createRevision: columns[at + 2] as number,
       modRevision: columns[at + 3] as number,
       version: columns[at + 4] as number,
-      value: new Uint8Array(buffer, valueAt, end - valueAt),
+      value: new Uint8Array(this.#buffer, valueAt, end - valueAt),
       lease: columns[at + LEASE_COLUMN] as LeaseId | null,
-    });
+    };
   }
 }
