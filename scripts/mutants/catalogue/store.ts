@@ -227,8 +227,8 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "discarded-lease-looks-empty",
     file: "packages/node/src/kv/state/authorize.ts",
-    find: "state.versions.isDiscarded &&",
-    replace: "false &&",
+    find: "if (!versions.isDiscarded) return false;",
+    replace: "return false;",
     test: "packages/node/test/service/loading-member.test.ts",
   },
   {

@@ -198,7 +198,7 @@ test("a loading member decides no permission that depends on a lease's keys, but
 test("etcd API: a loading member opens no view, and says Unavailable", async () => {
   const member = new Member();
   const { store, service } = member.node;
-  const backend = { parts: { store, service, storeMaxBytes: 1e6 } } as unknown as Backend;
+  const backend = { parts: { store, service, payloadMaxBytes: () => 1e6 } } as unknown as Backend;
   const readRevision = (): Promise<number> =>
     withHeldView(backend, (view) => Promise.resolve(view.revision));
   const finishLoad = beginLoad(member.store);

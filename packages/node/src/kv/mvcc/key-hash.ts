@@ -1,3 +1,5 @@
+import { getRandomValues } from "node:crypto";
+
 /** The seed of the hash function. An attacker who does not know it cannot construct colliding keys. */
 export type HashSeed = readonly [number, number];
 
@@ -65,4 +67,9 @@ function finalWord(bytes: Uint8Array, start: number, length: number): number {
   if ((length & 3) > 1) word |= (bytes[at + 1] ?? 0) << 8;
   if ((length & 3) > 2) word |= (bytes[at + 2] ?? 0) << 16;
   return word;
+}
+
+export function newSeed(): HashSeed {
+  const [first = 0, second = 0] = getRandomValues(new Int32Array(2));
+  return [first, second];
 }

@@ -52,9 +52,7 @@ export function checkAction(
   }
   let checkedLeases: Set<LeaseId> | undefined;
   for (const permission of permissions) {
-    if (state.versions.isDiscarded && dependsOnLeasedKeys(state, rights, permission)) {
-      return LOADING_SNAPSHOT;
-    }
+    if (needsDiscardedKeys(state, rights, permission)) return LOADING_SNAPSHOT;
     if (permission.kind === "writeLease") {
       if (checkedLeases?.has(permission.leaseId) === true) continue;
       (checkedLeases ??= new Set()).add(permission.leaseId);
@@ -63,7 +61,7 @@ export function checkAction(
       return TOO_MANY_LEASED_KEYS;
     }
     if (isGranted(state, rights, permission)) continue;
-    const isLeaseDenied = permission.kind === "writeLease" || permission.kind === "renewLease";
+    const isLeaseDenied = ["writeLease", "renewLease"].includes(permission.kind);
     return {
       code: "permissionDenied",
       ...(isLeaseDenied ? { reason: "leaseDenied" } : {}),
@@ -94,11 +92,13 @@ function checkLeasedKeyLimit(
   return { code: "tooLarge", reason: "leaseFull", message };
 }
 
-function dependsOnLeasedKeys(
-  { leases }: LeaseState,
+/** Whether the permission depends on the keys of a lease, while a snapshot replaces them. */
+function needsDiscardedKeys(
+  { leases, versions }: LeaseState,
   { owner }: Rights,
   permission: RequiredPermission,
 ): boolean {
+  if (!versions.isDiscarded) return false;
   if (!("leaseId" in permission)) return permission.kind === "readAllLeases";
   const lease = leases.find(permission.leaseId);
   return lease !== null && !(permission.kind === "renewLease" && lease.owner === owner);
