@@ -25,7 +25,7 @@ export const GENERATED_REQUEST_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "generated-compaction-frees-what-a-snapshot-needs",
     file: "packages/node/src/kv/mvcc/version-store.ts",
-    find: "if (this.#readerCount > 0) return copiedBytes > 0;",
+    find: "if (this.#readerCount > 0) return false;",
     replace: "",
     test: "packages/node/test/kv/generated/round-trip.slow.test.ts",
   },

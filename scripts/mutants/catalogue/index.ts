@@ -9,6 +9,7 @@ import { ETCD_API_MUTANTS } from "./etcd-api.ts";
 import { EXPIRY_MUTANTS } from "./expiry.ts";
 import { scenarioMutants } from "./textbook-scenarios.ts";
 import { GENERATED_REQUEST_MUTANTS } from "./generated-requests.ts";
+import { LOG_READ_MUTANTS } from "./log-reads.ts";
 import { MEMBER_MUTANTS } from "./members.ts";
 import { MIRROR_MUTANTS } from "./mirrors.ts";
 import { MISSED_BUG_MUTANTS } from "./missed-bugs.ts";
@@ -32,6 +33,7 @@ const OF_RULES: readonly Mutant[] = [
   ...MEMBER_MUTANTS,
   ...SNAPSHOT_AND_READ_MUTANTS,
   ...STORAGE_MUTANTS,
+  ...LOG_READ_MUTANTS,
   ...RARE_INTERLEAVING_MUTANTS,
   ...SIMULATOR_MUTANTS,
   ...STORE_MUTANTS,

@@ -82,9 +82,9 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
   {
     rule: 26,
     name: "applies-what-is-not-committed",
-    file: "packages/node/src/raft/raft-core.ts",
-    find: "fromIndex,\n      state.commitIndex",
-    replace: "fromIndex,\n      state.log.lastIndex",
+    file: "packages/node/src/raft/log-reads.ts",
+    find: "entriesToApply.length : commitIndex",
+    replace: "entriesToApply.length : log.lastIndex",
   },
   {
     rule: 27,

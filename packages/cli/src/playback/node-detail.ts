@@ -120,7 +120,8 @@ function captureLogTail(
   const log: LoggedEntry[] = [];
   for (let index = firstShownIndex; index <= core.lastLogIndex; index++) {
     const [entry, previousEntry] = [core.entryAt(index), previousLog[index - previousFirstIndex]];
-    if (entry === null) break;
+    // Large entries leave a node's memory soon.
+    if (entry === null) continue;
     const { term } = entry;
     if (previousEntry?.term === term) {
       log.push(previousEntry);

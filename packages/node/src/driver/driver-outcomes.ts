@@ -131,6 +131,8 @@ export interface DriverObserver<Result = unknown> {
    * for use inside a longer message.
    */
   onSnapshotRejected?(name: SnapshotName, failure: string): void;
+  /** An entry that is no longer in memory could not be read from disk. Called for each attempt. */
+  onEntryUnreadable?(index: LogIndex, error: Error): void;
   onPeerConnected?(peer: NodeId): void;
   onPeerDown?(peer: NodeId, wasConnectionRefused: boolean): void;
 }

@@ -286,7 +286,6 @@ export class DriverSnapshots {
     const { core, observer, onInput, diskSpace } = this.#options;
     if (core.snapshotTaken(name.lastIncludedIndex, diskSpace?.keepsTrailing) === null) return false;
     this.#lastTaken = { index: name.lastIncludedIndex, bytes: work.bytes };
-    this.#options.stateMachine.onLogCompacted?.();
     observer.onSnapshotTaken?.(name, work);
     onInput();
     return true;

@@ -62,6 +62,10 @@ export class FaultyDisk implements Storage {
     }
   }
 
+  readEntries(...read: Parameters<Storage["readEntries"]>): void {
+    this.#storage.readEntries(...read);
+  }
+
   sizeBytes(): number {
     return this.#storage.sizeBytes();
   }

@@ -23,6 +23,7 @@ export class UpgradeGuard {
   constructor(node: NodeEnvironment, onLevelRaised: () => void) {
     this.#node = node;
     this.#onLevelRaised = onLevelRaised;
+    // Older entries are committed, and raise the store's level when they are replayed.
     this.#scanForUpgrades(node.directory.recovered.entries);
   }
 
@@ -54,6 +55,7 @@ export class UpgradeGuard {
         this.#beforePersist(batch);
         storage.persist(batch, done);
       },
+      readEntries: (...read) => storage.readEntries(...read),
       sizeBytes: () => storage.sizeBytes(),
       close: () => storage.close(),
     };

@@ -84,10 +84,8 @@ export interface StateMachine<Result> {
    * after a snapshot would not free this memory. Default: 0.
    */
   readonly borrowedBytes?: number;
-  /** Likewise, for the values that the state will copy once the log has discarded their entries. */
-  readonly uncopiedBytes?: number;
-  /** Called when the log has discarded the entries that the last snapshot covers. */
-  onLogCompacted?(): void;
+  /** Likewise, for the values of a few KiB that the state has copied. They are quick to replay. */
+  readonly bulkyBytes?: number;
   /**
    * Bytes of large values that were added to the state since the last snapshot began or was loaded.
    * Replaying a large value from the log costs little more than loading it from a snapshot. A new

@@ -1,4 +1,8 @@
+import type { LogEntry, LogIndex } from "@quorate/wire";
 import type { PersistBatch, RecoveredState } from "../raft/index.ts";
+
+/** At least one entry, or the reason why the first one cannot be read. */
+export type ReadResult = readonly LogEntry[] | Error;
 
 /**
  * Stable storage for the persistent state of Raft Figure 2.
@@ -18,6 +22,11 @@ export interface Storage {
   readonly recovered: RecoveredState;
   /** Takes ownership of `batch`. The caller must not modify it afterwards. */
   persist(batch: PersistBatch, done: () => void): void;
+  /**
+   * Reads durable entries, and verifies their checksums. It may stop short of `toIndex`. `done` is
+   * called once, and never before this call has returned. A failed read does not fail the storage.
+   */
+  readEntries(fromIndex: LogIndex, toIndex: LogIndex, done: (result: ReadResult) => void): void;
   /** Size of the stored state. */
   sizeBytes(): number;
   /**

@@ -1,13 +1,14 @@
 export { assert, InvariantError } from "./assert.ts";
 export { ContradictionError } from "./contradiction.ts";
 export type { RaftConfig } from "./raft-config.ts";
-export { RAFT_DEFAULTS } from "./raft-config.ts";
+export { RAFT_DEFAULTS, TAIL_MAX_BYTES } from "./raft-config.ts";
 export type { FollowReason, Observer, Refusal, Transition } from "./observer.ts";
 export type { Random } from "./random.ts";
 export type {
   DeferredEnvelope,
   Envelope,
   HardState,
+  LogRead,
   Output,
   PersistBatch,
   ReadState,
@@ -34,4 +35,10 @@ export type { CoreImage } from "./core-image.ts";
 export type { ExpiryResult } from "./election.ts";
 export { TRAILING_ENTRIES_MAX_BYTES } from "./install-snapshot.ts";
 export { UNAPPLIED_MAX_BYTES } from "./append-entries.ts";
-export { entrySizeBytes } from "./raft-log.ts";
+export type { OutlineImage } from "./log-outline.ts";
+export {
+  ENTRY_OBJECT_BYTES,
+  ENTRY_OVERHEAD_BYTES,
+  entrySizeBytes,
+  LogOutline,
+} from "./log-outline.ts";

@@ -137,12 +137,14 @@ function checkLogTail(core: RaftCore, view: RaftView): void {
   let termBefore = core.termAt(fromIndex - 1) ?? 0;
   for (let index = fromIndex; index <= view.lastLogIndex; index += 1) {
     const entry = core.entryAt(index);
+    const mayBeOnDisk = index <= Math.min(view.commitIndex, view.durableIndex);
     assert(
-      entry !== null && entry.index === index,
+      entry === null ? mayBeOnDisk : entry.index === index,
       `entry ${index} is missing or has the wrong index`,
     );
-    assert(entry.term >= termBefore, `the term decreases at entry ${index} (Raft §5.3)`);
-    termBefore = entry.term;
+    const term = entry?.term ?? core.termAt(index) ?? 0;
+    assert(term >= termBefore, `the term decreases at entry ${index} (Raft §5.3)`);
+    termBefore = term;
   }
   if (view.role === "leader") {
     assert(view.lastLogTerm === view.currentTerm, "a leader has no entry of its own term");

@@ -2,6 +2,7 @@ import type { AppendEntriesReply, LogIndex, NodeId, RequestId } from "@quorate/w
 import type {
   DeferredEnvelope,
   Envelope,
+  LogRead,
   ReadState,
   SnapshotAck,
   SnapshotChunk,
@@ -21,6 +22,7 @@ export class Outbox {
   snapshotChunks: SnapshotChunk[] = [];
   snapshotsToSend: NodeId[] = [];
   snapshotAcks: SnapshotAck[] = [];
+  logReads: LogRead[] = [];
   /** Messages that may be sent only once the write batch numbered `afterSequence` is durable. */
   deferred: DeferredEnvelope[] = [];
 
@@ -37,6 +39,7 @@ export class Outbox {
       this.snapshotChunks.length === 0 &&
       this.snapshotsToSend.length === 0 &&
       this.snapshotAcks.length === 0 &&
+      this.logReads.length === 0 &&
       !this.deferred.some(({ afterSequence }) => afterSequence <= submittedSequence)
     );
   }
@@ -50,6 +53,7 @@ export class Outbox {
     this.snapshotChunks = [];
     this.snapshotsToSend = [];
     this.snapshotAcks = [];
+    this.logReads = [];
   }
 
   /**

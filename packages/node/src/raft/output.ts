@@ -9,6 +9,7 @@ import type {
   RequestId,
   Term,
 } from "@quorate/wire";
+import type { OutlineImage } from "./log-outline.ts";
 
 /** Raft Figure 2's persistent state without the log, plus a lower bound on the commit index. */
 export interface HardState {
@@ -34,9 +35,12 @@ export interface RecoveredState {
   /**
    * The log, contiguous from `beforeFirst.index + 1`. It never ends before
    * `snapshot.lastIncludedIndex`: if corruption cut the log shorter than that, it is reset to start
-   * right after the snapshot.
+   * right after the snapshot. With an `outline`, this is only the end of the log, which includes
+   * every entry after `hardState.commitIndex`.
    */
   readonly entries: readonly LogEntry[];
+  /** Describes the whole log, if that is too long for memory. */
+  readonly outline?: OutlineImage;
   /**
    * If corruption has truncated the log, the id of the last entry from before the truncation;
    * otherwise null. This node may have acknowledged the entries that it lost. So until its log has
@@ -104,6 +108,14 @@ export interface SnapshotAck {
   readonly nextOffset: number;
 }
 
+/** A request for durable entries that are no longer in memory. */
+export interface LogRead {
+  /** The follower that needs them, or null for this server's state machine. */
+  readonly reader: NodeId | null;
+  readonly fromIndex: LogIndex;
+  readonly toIndex: LogIndex;
+}
+
 export interface Envelope {
   readonly to: NodeId;
   readonly message: RaftMessage;
@@ -153,4 +165,6 @@ export interface Output {
   readonly snapshotsToSend: readonly NodeId[];
   /** The offsets that those followers have acknowledged. */
   readonly snapshotAcks: readonly SnapshotAck[];
+  /** Entries to read from disk. Answer each request with one call of `entriesRead`. */
+  readonly logReads: readonly LogRead[];
 }

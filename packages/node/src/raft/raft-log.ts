@@ -1,13 +1,9 @@
 import type { EntryId, LogEntry, LogIndex, Term, TermRun } from "@quorate/wire";
 import { assert } from "./assert.ts";
+import { ENTRY_OBJECT_BYTES, LogOutline, type OutlineImage } from "./log-outline.ts";
 
-/** Assumed size of an entry without its data. */
-const ENTRY_OVERHEAD_BYTES = 32;
-
-/** The size of an entry for flow control and batch limits: its data plus a fixed overhead. */
-export function entrySizeBytes(entry: LogEntry): number {
-  return entry.data.byteLength + ENTRY_OVERHEAD_BYTES;
-}
+/** A full tail shrinks to this fraction of its limit, so that it need not shrink at every step. */
+const SHRUNK_TAIL_FRACTION = 7 / 8;
 
 /** Whether a log that ends at `end` is at least as up to date as one that ends at `other` (§5.4.1). */
 export function isAsUpToDate(end: EntryId, other: EntryId): boolean {
@@ -15,60 +11,33 @@ export function isAsUpToDate(end: EntryId, other: EntryId): boolean {
 }
 
 /**
- * The part of the log that has not been compacted, in memory (Raft §5.3). Indexes are contiguous,
- * and terms never decrease.
+ * The part of the log that has not been compacted (Raft §5.3). Only its newest entries, the tail,
+ * are in memory. Of the older ones it has the outline, and their data is on disk.
  */
-export class RaftLog {
-  #entries: LogEntry[] = [];
-  /**
-   * Running totals: element i is the size of all entries appended up to and including
-   * `#entries[i]`.
-   */
-  #cumulativeBytes: number[] = [];
-  #lastCompacted: EntryId;
+export class RaftLog extends LogOutline {
+  #tail: LogEntry[] = [];
 
-  /** `entries` follow `beforeFirst`, the last compacted entry (index and term 0 if there is none). */
-  constructor(beforeFirst: EntryId, entries: readonly LogEntry[]) {
-    this.#lastCompacted = beforeFirst;
-    this.replaceFrom(entries);
+  /** `entries` are the end of the log that `outline` describes, or else the whole log. */
+  constructor(beforeFirst: EntryId, entries: readonly LogEntry[], outline?: OutlineImage) {
+    super(beforeFirst, outline);
+    if (outline === undefined) this.replaceFrom(entries);
+    else this.#tail = [...entries];
+    assert((entries[0]?.index ?? this.tailIndex) === this.tailIndex, "the tail is misplaced");
   }
 
-  /** The index and term of the last compacted entry. Both are 0 if nothing has been compacted. */
-  get beforeFirst(): EntryId {
-    return this.#lastCompacted;
+  /** The index of the first entry in memory, or `lastIndex + 1` if there is none. */
+  get tailIndex(): LogIndex {
+    return this.lastIndex + 1 - this.#tail.length;
   }
 
-  get firstIndex(): LogIndex {
-    return this.#lastCompacted.index + 1;
-  }
-
-  get lastIndex(): LogIndex {
-    return this.#lastCompacted.index + this.#entries.length;
-  }
-
-  get lastTerm(): Term {
-    return this.#entries.at(-1)?.term ?? this.#lastCompacted.term;
-  }
-
+  /** Null outside the tail. */
   entryAt(index: LogIndex): LogEntry | null {
-    return this.#entries[index - this.firstIndex] ?? null;
+    return index < this.tailIndex ? null : (this.#tail[index - this.tailIndex] ?? null);
   }
 
-  /**
-   * The term of the entry at `index`, which may be the last compacted entry. Null for any other
-   * index outside the log.
-   */
-  termAt(index: LogIndex): Term | null {
-    if (index === this.#lastCompacted.index) return this.#lastCompacted.term;
-    return this.entryAt(index)?.term ?? null;
-  }
-
-  /** Adds one entry at the end. */
-  append(entry: LogEntry): void {
-    assert(entry.index === this.lastIndex + 1, `entry ${entry.index} after ${this.lastIndex}`);
-    assert(entry.term >= this.lastTerm, `term ${entry.term} after term ${this.lastTerm}`);
-    this.#entries.push(entry);
-    this.#cumulativeBytes.push((this.#cumulativeBytes.at(-1) ?? 0) + entrySizeBytes(entry));
+  override append(entry: LogEntry): void {
+    super.append(entry);
+    this.#tail.push(entry);
   }
 
   /** Removes the entries at and after `entries[0].index`, and then appends `entries`. */
@@ -79,32 +48,46 @@ export class RaftLog {
       first.index >= this.firstIndex && first.index <= this.lastIndex + 1,
       `entry ${first.index} outside ${this.firstIndex}..${this.lastIndex + 1}`,
     );
-    this.#entries.length = first.index - this.firstIndex;
-    this.#cumulativeBytes.length = this.#entries.length;
+    if (first.index <= this.lastIndex) this.keepOnly(this.beforeFirst, first.index - 1);
     for (const entry of entries) this.append(entry);
-  }
-
-  /** Drops the entries up to `index`, which a snapshot covers (Raft §7). */
-  compactTo(index: LogIndex): void {
-    const term = this.termAt(index);
-    assert(term !== null, `compacting to ${index}, which is not in the log`);
-    this.#entries = this.#entries.slice(index - this.#lastCompacted.index);
-    this.#cumulativeBytes = this.#cumulativeBytes.slice(index - this.#lastCompacted.index);
-    this.#lastCompacted = { index, term };
   }
 
   /**
    * Drops all entries. The log then starts after `beforeFirst`, which a snapshot covers (Raft §7).
    */
   resetAfter(beforeFirst: EntryId): void {
-    this.#entries = [];
-    this.#cumulativeBytes = [];
-    this.#lastCompacted = beforeFirst;
+    this.keepOnly(beforeFirst, beforeFirst.index);
   }
 
-  /** Entries from `fromIndex` to `toIndex`, both included. */
+  protected override keepOnly(beforeFirst: EntryId, lastIndex: LogIndex): void {
+    super.keepOnly(beforeFirst, lastIndex);
+    this.#tail = this.#tail.filter(({ index }) => index > beforeFirst.index && index <= lastIndex);
+  }
+
+  /**
+   * Evicts the oldest entries from memory, if those up to `toIndex` take more than `maxBytes` there.
+   * The entry at `toIndex` always stays.
+   */
+  limitTail(toIndex: LogIndex, maxBytes: number): void {
+    const { tailIndex } = this;
+    if (toIndex <= tailIndex) return;
+    const bytes = this.bytesOf(tailIndex, toIndex) + (toIndex + 1 - tailIndex) * ENTRY_OBJECT_BYTES;
+    if (bytes <= maxBytes) return;
+    const excessBytes = bytes - SHRUNK_TAIL_FRACTION * maxBytes;
+    this.evictBefore(
+      this.lastIndexWithin(tailIndex, toIndex - 1, excessBytes, ENTRY_OBJECT_BYTES) + 1,
+    );
+  }
+
+  evictBefore(index: LogIndex): void {
+    this.#tail.splice(0, index - this.tailIndex);
+  }
+
+  /** Entries of the tail from `fromIndex` to `toIndex`, both included. */
   range(fromIndex: LogIndex, toIndex: LogIndex): LogEntry[] {
-    return this.#entries.slice(fromIndex - this.firstIndex, toIndex + 1 - this.firstIndex);
+    const { tailIndex } = this;
+    assert(fromIndex >= tailIndex, `entry ${fromIndex} is not in memory`);
+    return this.#tail.slice(fromIndex - tailIndex, toIndex + 1 - tailIndex);
   }
 
   /**
@@ -112,27 +95,17 @@ export class RaftLog {
    * index is not in the log.
    */
   bytesAfter(index: LogIndex, toIndex: LogIndex): number {
-    const [from, to] = [
-      this.#cumulativeBytes[index - this.firstIndex],
-      this.#cumulativeBytes[toIndex - this.firstIndex],
-    ];
-    return from === undefined || to === undefined ? 0 : to - from;
+    const isInLog =
+      Math.min(index, toIndex) >= this.firstIndex && Math.max(index, toIndex) <= this.lastIndex;
+    return isInLog ? this.bytesOf(index + 1, toIndex) : 0;
   }
 
-  /**
-   * Entries from `fromIndex` to `toIndex`, limited to `maxBytes`. The first entry is included even
-   * if it is larger.
-   */
+  /** Like {@link range}, limited to `maxBytes`. The first entry is included even if it is larger. */
   rangeUpToBytes(fromIndex: LogIndex, toIndex: LogIndex, maxBytes: number): LogEntry[] {
-    let bytes = 0;
-    let endIndex = fromIndex;
-    for (; endIndex <= toIndex; endIndex += 1) {
-      const entry = this.entryAt(endIndex);
-      assert(entry !== null, `entry ${endIndex} is missing`);
-      bytes += entrySizeBytes(entry);
-      if (bytes > maxBytes && endIndex > fromIndex) break;
-    }
-    return this.range(fromIndex, endIndex - 1);
+    return this.range(
+      fromIndex,
+      Math.min(toIndex, this.lastIndexWithin(fromIndex, toIndex, maxBytes)),
+    );
   }
 
   /**
@@ -141,12 +114,10 @@ export class RaftLog {
    * most `maxBytes`.
    */
   compactableUpTo(snapshotIndex: LogIndex, maxEntries: number, maxBytes: number): LogIndex {
-    const minCompactIndex = Math.max(snapshotIndex - maxEntries, this.#lastCompacted.index);
+    const minCompactIndex = Math.max(snapshotIndex - maxEntries, this.beforeFirst.index);
     let compactIndex = snapshotIndex;
     for (let bytes = 0; compactIndex > minCompactIndex; compactIndex -= 1) {
-      const entry = this.entryAt(compactIndex);
-      assert(entry !== null, `entry ${compactIndex} is missing`);
-      bytes += entrySizeBytes(entry);
+      bytes += this.bytesOf(compactIndex, compactIndex);
       if (bytes > maxBytes) break;
     }
     return compactIndex;
@@ -164,12 +135,12 @@ export class RaftLog {
   firstIndexOfTermAt(index: LogIndex): LogIndex {
     const term = this.termAt(index);
     assert(term !== null, `no entry at ${index}`);
-    return this.#firstIndexWithTermAbove(term - 1);
+    return this.firstIndexWithTermAbove(term - 1);
   }
 
   /** The index of the last entry with this term, or null if the log has none. */
   lastIndexOfTerm(term: Term): LogIndex | null {
-    const index = this.#firstIndexWithTermAbove(term) - 1;
+    const index = this.firstIndexWithTermAbove(term) - 1;
     return this.termAt(index) === term ? index : null;
   }
 
@@ -179,24 +150,9 @@ export class RaftLog {
     const fromIndex = Math.max(this.firstIndex, this.lastIndex - maxEntries + 1);
     for (let index = this.lastIndex; index >= fromIndex;) {
       const start = Math.max(fromIndex, this.firstIndexOfTermAt(index));
-      runs.push({ term: this.entryAt(index)?.term ?? 0, count: index - start + 1 });
+      runs.push({ term: this.termAt(index) ?? 0, count: index - start + 1 });
       index = start - 1;
     }
     return runs.reverse();
-  }
-
-  /**
-   * The first index whose term is above `term`, or `lastIndex + 1` if there is none. Binary search
-   * works because terms never decrease.
-   */
-  #firstIndexWithTermAbove(term: Term): LogIndex {
-    let low = 0;
-    let high = this.#entries.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#entries[middle]?.term ?? 0) > term) high = middle;
-      else low = middle + 1;
-    }
-    return this.firstIndex + low;
   }
 }

@@ -1,3 +1,4 @@
+import type { LogEntry } from "@quorate/wire";
 import type { BackupHeader } from "@quorate/wire/backup";
 import { asError } from "@quorate/wire/text";
 import type { AnyApplication } from "../ports/application.ts";
@@ -8,15 +9,17 @@ import { WORK_BUDGET_PER_TURN } from "../ports/work.ts";
 import { forceGarbageCollection } from "../kv/memory/dropped-memory.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Chunks, StateRestorer, StateSnapshot } from "../ports/state-machine.ts";
-import type { RecoveredState } from "../raft/index.ts";
+import type { ReadResult } from "../ports/storage.ts";
 import type { Log } from "../reports/log.ts";
 import { BackupStream } from "../service/backup/backup-stream.ts";
-import type { SealedData } from "../storage/directory/seal.ts";
+import type { SealedData, SealedLog } from "../storage/directory/seal.ts";
 
 /** Bytes processed before yielding to the event loop, so that the node stays responsive. */
 const BYTES_PER_YIELD = 256 * 1024;
 /** The fixed cost of applying an entry, expressed in bytes and added to its size. */
 const ENTRY_COST_BYTES = 128;
+/** The storage also limits the time of a read, and so its size. */
+const ENTRIES_PER_READ = 256;
 
 export interface RecoveryBackupWriterOptions {
   /** The snapshot and log that the node kept when it left its old cluster. */
@@ -95,7 +98,7 @@ export class RecoveryBackupWriter {
     forceGarbageCollection();
     const store = new KvStateMachine(application, this.#options.clock);
     store.replayThrough(Infinity);
-    const accessChangedAtMs = await this.#applyLog(store, await this.#loadSnapshotAndLog(store));
+    const accessChangedAtMs = await this.#loadSnapshotAndLog(store);
     /**
      * The time up to which the backup's users and permissions are known to be current. This node
      * may have missed later changes.
@@ -114,10 +117,11 @@ export class RecoveryBackupWriter {
     log.info({ index, revision, keys }, `copied its data up to index ${index}`);
   }
 
-  async #loadSnapshotAndLog(store: KvStateMachine): Promise<RecoveredState> {
+  /** Returns what `#applyLog` does. */
+  async #loadSnapshotAndLog(store: KvStateMachine): Promise<number | null> {
     const { sealedData, clock } = this.#options;
     const loading: { restorer: StateRestorer | null } = { restorer: null };
-    const recovered = await sealedData.read({
+    const log = await sealedData.read({
       onLogRead: () => (this.#processedBytes += 1),
       onSnapshotRead: (chunk) => {
         this.#processedBytes += chunk.length;
@@ -125,27 +129,32 @@ export class RecoveryBackupWriter {
       },
       onSnapshotAgain: () => (loading.restorer = null),
     });
-    const content = this.#trackProgress(sealedData.readSnapshot(recovered.snapshot));
-    await loading.restorer?.loadApplication?.(content, clock);
-    loading.restorer?.finish();
-    const lastIndex = recovered.entries.at(-1)?.index ?? recovered.snapshot.lastIncludedIndex;
-    const expectedLastIndex = sealedData.seal.log.lastLogIndex;
-    if (lastIndex === expectedLastIndex) return recovered;
-    throw new Error(`its log is damaged: it ends at index ${lastIndex}, not ${expectedLastIndex}`);
+    try {
+      const { recovered } = log;
+      const content = this.#trackProgress(sealedData.readSnapshot(recovered.snapshot));
+      await loading.restorer?.loadApplication?.(content, clock);
+      loading.restorer?.finish();
+      const lastIndex = recovered.entries.at(-1)?.index ?? recovered.snapshot.lastIncludedIndex;
+      const expectedLastIndex = sealedData.seal.log.lastLogIndex;
+      if (lastIndex === expectedLastIndex) return await this.#applyLog(store, log);
+      throw new Error(
+        `its log is damaged: it ends at index ${lastIndex}, not ${expectedLastIndex}`,
+      );
+    } finally {
+      await log.close();
+    }
   }
 
   /**
    * Applies the entries after the snapshot. Returns the leader's time at the last change of users
    * or roles, or null if the log has no such change.
    */
-  async #applyLog(
-    store: KvStateMachine,
-    { snapshot, entries }: RecoveredState,
-  ): Promise<number | null> {
+  async #applyLog(store: KvStateMachine, log: SealedLog): Promise<number | null> {
+    const { snapshot } = log.recovered;
     let accessChangedAtMs: number | null = null;
     let bytesAtLastYield = this.#processedBytes;
     let workAtLastYield = store.applicationCost.work;
-    for (const entry of entries) {
+    for await (const entry of readWholeLog(log)) {
       if (entry.kind !== "command") continue;
       const { access } = store;
       const isInSnapshot = entry.index <= snapshot.lastIncludedIndex;
@@ -201,4 +210,19 @@ export class RecoveryBackupWriter {
     stream.release();
     return stream.header;
   }
+}
+
+/** Yields the entries that are only on disk, and then those in memory. */
+async function* readWholeLog(log: SealedLog): AsyncIterable<LogEntry> {
+  const { beforeFirst, entries: tail } = log.recovered;
+  const tailIndex = tail[0]?.index ?? 0;
+  for (let index = beforeFirst.index + 1; index < tailIndex;) {
+    const { promise, resolve } = Promise.withResolvers<ReadResult>();
+    log.readEntries(index, Math.min(index + ENTRIES_PER_READ, tailIndex) - 1, resolve);
+    const result = await promise;
+    if (result instanceof Error) throw result;
+    yield* result;
+    index += result.length;
+  }
+  yield* tail;
 }

@@ -26,6 +26,7 @@ export function combineObservers<Result>(
     onSnapshotSending: fanOut("onSnapshotSending"),
     onSnapshotDamaged: fanOut("onSnapshotDamaged"),
     onSnapshotRejected: fanOut("onSnapshotRejected"),
+    onEntryUnreadable: fanOut("onEntryUnreadable"),
     onPeerConnected: fanOut("onPeerConnected"),
     onPeerDown: fanOut("onPeerDown"),
   };

@@ -48,6 +48,8 @@ export class FailureBoundary {
           return storage.recovered;
         },
         persist: (batch, done) => storage.persist(batch, () => this.run(done)),
+        readEntries: (fromIndex, toIndex, done) =>
+          storage.readEntries(fromIndex, toIndex, (result) => this.run(() => done(result))),
         sizeBytes: () => storage.sizeBytes(),
         close: () => storage.close(),
       },

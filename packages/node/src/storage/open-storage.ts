@@ -3,8 +3,7 @@ import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
 
-import { decodeKeptEntries, markLasting } from "@quorate/wire";
-import type { LogEntry, NodeId } from "@quorate/wire";
+import type { NodeId } from "@quorate/wire";
 import { asError } from "@quorate/wire/text";
 
 import type { SnapshotPoint } from "../raft/index.ts";
@@ -19,6 +18,7 @@ import {
   readLock,
   requireNoHolder,
 } from "./directory/directory-lock.ts";
+import { recoveredStateOf } from "./log/log-scan.ts";
 import { findAndPruneSnapshots } from "./snapshot/find-snapshots.ts";
 import { SnapshotPrefetcher } from "./snapshot/snapshot-prefetcher.ts";
 import { DATABASE_FILE, SNAPSHOTS_FOLDER } from "./contracts/schema.ts";
@@ -165,9 +165,8 @@ async function readDirectory(
 type DatabaseContents = Omit<OpenedDirectory, "guard" | "snapshots" | "snapshotsFolder">;
 
 /**
- * Collects the database's contents from the storage thread's reports. An `entriesAgain` report
- * means that the thread will resend the log from its start. `onBytes` receives the number of log
- * bytes read so far, and Infinity at the end.
+ * Collects the database's contents from the storage thread's reports. `onBytes` receives the number
+ * of log bytes read so far, and Infinity at the end.
  */
 function readDatabase(
   worker: Worker,
@@ -175,31 +174,20 @@ function readDatabase(
   onBytes: (bytes: number) => void,
 ): Promise<DatabaseContents> {
   const { promise, resolve: fulfil, reject } = Promise.withResolvers<DatabaseContents>();
-  const entries: LogEntry[] = [];
   let bytes = 0;
   const onExit = (): void =>
     reject(new Error("the storage thread exited before it had opened the database"));
   const onReport = (report: StorageReport): void => {
     if (report.kind === "snapshotFound") {
       onSnapshot(report.point);
-    } else if (report.kind === "entries") {
-      // Pass `true` to skip the checksums, which the storage thread has just verified.
-      // `markLasting` declares that the buffer will never be modified, so entries may keep
-      // referring to it.
-      for (const entry of decodeKeptEntries(markLasting(report.records), true)) entries.push(entry);
-      bytes += report.records.length;
+    } else if (report.kind === "verified") {
+      bytes += report.bytes;
       onBytes(bytes);
     } else if (report.kind === "opened") {
       onBytes(Infinity);
-      const { identity, addresses, peers, warning, ...contents } = report.contents;
-      const { hardState, snapshot, beforeFirst, voteFloor } = contents;
-      // If the thread finds a damaged entry that the snapshot covers, it moves the start of the log
-      // past that entry. It may already have sent earlier entries, so drop those.
-      const log = entries.filter(({ index }) => index > beforeFirst.index);
-      const recovered = { hardState, entries: log, snapshot, beforeFirst, voteFloor };
+      const { identity, addresses, peers, warning } = report.contents;
+      const recovered = recoveredStateOf(report.contents, report.log);
       fulfil({ identity, addresses, peers, warning, recovered, sizeBytes: report.sizeBytes });
-    } else if (report.kind === "entriesAgain") {
-      entries.length = 0;
     } else if (report.kind === "refused") {
       reject(fromErrorRecord(report.error));
     }

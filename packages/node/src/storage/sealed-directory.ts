@@ -20,8 +20,8 @@ import type { BackupSource } from "@quorate/wire/backup";
 import { writeBackupFile } from "@quorate/wire/backup";
 import { makeDurableFolder, syncFolder } from "@quorate/wire/files";
 
-import type { RecoveredState, SnapshotPoint } from "../raft/index.ts";
-import type { SealedData, Seal, SealStore } from "./directory/seal.ts";
+import type { SnapshotPoint } from "../raft/index.ts";
+import type { SealedData, SealedLog, Seal, SealStore } from "./directory/seal.ts";
 import type { DirectoryListener } from "./contracts/directory-listener.ts";
 import { rowChecksum } from "./log/checksum.ts";
 import { DATABASE_FILE, RECOVERY_FOLDER, SNAPSHOTS_FOLDER } from "./contracts/schema.ts";
@@ -150,20 +150,18 @@ export class SealedDirectory implements SealedData {
     }
   }
 
-  async read(listener: DirectoryListener): Promise<RecoveredState> {
+  async read(listener: DirectoryListener): Promise<SealedLog> {
     this.#guard.check();
     const expect = { clusterId: this.#seal.clusterId };
     // `onFailure` can be empty: `openStorage` throws if opening fails, and nothing is written
     // afterwards.
     const onFailure = (): void => undefined;
-    const storage = await openStorage({
+    return await openStorage({
       directory: this.#oldDataFolder,
       expect,
       listener,
       onFailure,
     });
-    await storage.close();
-    return storage.recovered;
   }
 
   async *readSnapshot(point: SnapshotPoint): AsyncIterable<Uint8Array> {

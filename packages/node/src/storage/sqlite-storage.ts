@@ -1,9 +1,10 @@
 import type { Worker } from "node:worker_threads";
 
-import type { NodeId } from "@quorate/wire";
+import { decodeKeptEntries, markLasting } from "@quorate/wire";
+import type { LogIndex, NodeId } from "@quorate/wire";
 import { asError } from "@quorate/wire/text";
 
-import type { Storage } from "../ports/storage.ts";
+import type { ReadResult, Storage } from "../ports/storage.ts";
 import { assert } from "../raft/index.ts";
 import type { PersistBatch, RecoveredState } from "../raft/index.ts";
 import { BatchValidator } from "./log/batch-validator.ts";
@@ -71,6 +72,7 @@ export class SqliteStorage implements Storage {
   readonly #onFailure: (error: Error) => void;
   readonly #batchValidator: BatchValidator;
   readonly #pendingWrites: PendingWrite[] = [];
+  readonly #pendingReads: ((result: ReadResult) => void)[] = [];
   #lastTicket = 0;
   #requiredStoreLevel: number;
   #sizeBytes: number;
@@ -143,7 +145,8 @@ export class SqliteStorage implements Storage {
    * memory.
    */
   forgetRecoveredEntries(): void {
-    this.#recovered = { ...this.#recovered, entries: [] };
+    const { outline: _, ...recovered } = this.#recovered;
+    this.#recovered = { ...recovered, entries: [] };
   }
 
   /** The last stored address of each member. */
@@ -165,6 +168,11 @@ export class SqliteStorage implements Storage {
       done();
     });
     this.#requests.sendBatch(batch, ticket, isIdle);
+  }
+
+  readEntries(fromIndex: LogIndex, toIndex: LogIndex, done: (result: ReadResult) => void): void {
+    this.#pendingReads.push(done);
+    this.#requests.send({ kind: "read", fromIndex, toIndex });
   }
 
   /**
@@ -294,6 +302,12 @@ export class SqliteStorage implements Storage {
       case "durable":
         this.#completeWritesThrough(report.ticket);
         return;
+      case "read":
+        this.#pendingReads.shift()?.(decodeKeptEntries(markLasting(report.records), true));
+        return;
+      case "readFailed":
+        this.#pendingReads.shift()?.(fromErrorRecord(report.error));
+        return;
       case "size":
         this.#sizeBytes = report.sizeBytes;
         return;
@@ -313,9 +327,8 @@ export class SqliteStorage implements Storage {
       case "closed":
         if (this.#isFull || this.#fileLoss !== null) this.#pendingWrites.length = 0;
         return; // the thread exits next
-      case "entries":
+      case "verified":
       case "snapshotFound":
-      case "entriesAgain":
       case "opened":
       case "refused":
         assert(false, `the storage thread reported ${report.kind} twice`);

@@ -1,8 +1,8 @@
 import { constants, deflateSync, inflateSync } from "node:zlib";
 import type { LogEntry, LogIndex, TermRun } from "@quorate/wire";
 import { contentOf, entryOf } from "@quorate/wire/trace";
-import type { CoreImage, RaftCore } from "../raft/index.ts";
-import { assert } from "../raft/index.ts";
+import type { CoreImage, OutlineImage, RaftCore } from "../raft/index.ts";
+import { ENTRY_OVERHEAD_BYTES } from "../raft/index.ts";
 
 /** A {@link Checkpoint} as it is stored in a recorded Raft trace. */
 export interface SavedCheckpoint {
@@ -29,56 +29,37 @@ export class Checkpoint {
   readonly #coreStateJson: string;
   readonly #termRuns: readonly TermRun[];
   readonly #firstIndex: LogIndex;
-  readonly #commitIndex: LogIndex;
-  readonly #packedKindsAndLengths: Int32Array;
-  readonly #configurations: (readonly [LogIndex, string])[] = [];
+  readonly #outline: OutlineImage;
 
-  /**
-   * Captures the state of `core`. Entries that were already committed at the `previous` checkpoint
-   * never change, so their details are copied from that checkpoint. Reading them from the log again
-   * would be slow: it may have millions of entries.
-   */
-  constructor(core: RaftCore, previous: Checkpoint | null) {
-    const { firstLogIndex: firstIndex, lastLogIndex, commitIndex } = core.view();
+  /** Captures the state of `core`. It shares the log's outline, which may have millions of entries. */
+  constructor(core: RaftCore) {
     this.#coreStateJson = JSON.stringify(core.image());
     this.#termRuns = core.termRuns(Number.MAX_SAFE_INTEGER);
-    this.#firstIndex = firstIndex;
-    this.#commitIndex = commitIndex;
-    this.#packedKindsAndLengths = new Int32Array(lastLogIndex + 1 - firstIndex);
-    let index = firstIndex;
-    if (previous !== null && previous.#commitIndex >= firstIndex) {
-      index = previous.#commitIndex + 1;
-      this.#packedKindsAndLengths.set(
-        previous.#packedKindsAndLengths.subarray(
-          firstIndex - previous.#firstIndex,
-          index - previous.#firstIndex,
-        ),
-      );
-      this.#configurations = previous.#configurations.filter(
-        ([entryIndex]) => entryIndex >= firstIndex && entryIndex < index,
-      );
-    }
-    for (; index <= lastLogIndex; index += 1) {
-      const entry = core.entryAt(index);
-      assert(entry !== null, `entry ${index} is missing`);
-      const content = contentOf(entry);
-      if (typeof content === "number") this.#packedKindsAndLengths[index - firstIndex] = content;
-      else this.#configurations.push([index, content]);
-    }
+    this.#firstIndex = core.view().firstLogIndex;
+    this.#outline = core.outline();
   }
 
   get entryCount(): number {
-    return this.#packedKindsAndLengths.length;
+    return this.#outline.totals.length - 1;
   }
 
   toJSON(): SavedCheckpoint {
+    const { totals, nonCommands } = this.#outline;
+    const contents = new Int32Array(this.entryCount);
+    for (let at = 0; at < contents.length; at += 1) {
+      contents[at] = (totals[at + 1] ?? 0) - (totals[at] ?? 0) - ENTRY_OVERHEAD_BYTES;
+    }
+    const configurations: (readonly [LogIndex, string])[] = [];
+    for (const entry of nonCommands) {
+      const content = contentOf(entry);
+      contents[entry.index - this.#firstIndex] = typeof content === "number" ? content : 0;
+      if (typeof content === "string") configurations.push([entry.index, content]);
+    }
     return {
       image: JSON.parse(this.#coreStateJson) as CoreImage,
       terms: this.#termRuns,
-      contents: deflateSync(this.#packedKindsAndLengths, {
-        level: constants.Z_BEST_SPEED,
-      }).toString("base64"),
-      configurations: this.#configurations,
+      contents: deflateSync(contents, { level: constants.Z_BEST_SPEED }).toString("base64"),
+      configurations,
     };
   }
 }

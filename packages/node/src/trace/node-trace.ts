@@ -236,7 +236,7 @@ export class NodeTrace implements TraceSink {
   #beginSegment(core: RaftCore): void {
     const last = this.#segments.at(-1);
     const start = last === undefined ? 0 : last.start + last.cells.length;
-    const checkpoint = new Checkpoint(core, last?.checkpoint ?? null);
+    const checkpoint = new Checkpoint(core);
     this.cells = [];
     this.#segments.push({ start, checkpoint, cells: this.cells });
     const evicted = this.#segments.length > SEGMENTS_MAX ? this.#segments.shift() : undefined;

@@ -1,4 +1,13 @@
-import type { LogIndex, NodeId, Origin, RaftMessage, RequestId, Role, Term } from "@quorate/wire";
+import type {
+  LogEntry,
+  LogIndex,
+  NodeId,
+  Origin,
+  RaftMessage,
+  RequestId,
+  Role,
+  Term,
+} from "@quorate/wire";
 import { type Cells, END, writeEntries, writeMessage } from "@quorate/wire/trace";
 import { isClientWrite } from "../kv/commands/command-codec.ts";
 import type {
@@ -105,6 +114,19 @@ export class TracedCore extends RaftCore {
     this.#sink.beforeInput?.();
     this.#sink.cells.push("persisted", sequence, END);
     super.persisted(sequence);
+  }
+
+  override entriesRead(reader: NodeId | null, entries: readonly LogEntry[]): void {
+    this.#sink.beforeInput?.();
+    this.#sink.cells.push("entriesRead", reader);
+    writeEntries(this.#sink.cells, entries);
+    super.entriesRead(reader, entries);
+  }
+
+  override entryUnreadable(index: LogIndex): void {
+    this.#sink.beforeInput?.();
+    this.#sink.cells.push("entryUnreadable", index, END);
+    super.entryUnreadable(index);
   }
 
   override peerDown(peer: NodeId): void {

@@ -51,6 +51,10 @@ class HeldStorage implements Storage {
     this.#dones.push(done);
   }
 
+  readEntries(): void {
+    assert.fail("these logs fit in memory");
+  }
+
   /** Ends the sync in flight. */
   finish(): void {
     this.#dones.shift()?.();

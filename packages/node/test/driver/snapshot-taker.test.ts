@@ -17,7 +17,7 @@ class TakerFixture {
   readonly machine = Object.assign(new TapeMachine(), {
     borrowedBytes: 0,
     grownBytes: 0,
-    uncopiedBytes: 0,
+    bulkyBytes: 0,
     isFreeing: false,
   });
   readonly taken: number[] = [];
@@ -210,21 +210,21 @@ test("SnapshotTaker: a log at 4 times its limit is compacted, even while the sta
   assert.equal(scene.takingAfter(2, 100), 2);
 });
 
-test("SnapshotTaker: growth that shares memory with the log lets it reach 8 times its limit", () => {
-  for (const [uncopied, due] of [
+test("SnapshotTaker: growth through bulky values lets the log reach 8 times its limit", () => {
+  for (const [bulky, due] of [
     [1, 5],
     [8, 8],
   ] as const) {
     const scene = new TakerFixture(LIMIT);
-    Object.assign(scene.machine, { grownBytes: 8 * LIMIT, uncopiedBytes: uncopied * LIMIT });
+    Object.assign(scene.machine, { grownBytes: 8 * LIMIT, bulkyBytes: bulky * LIMIT });
     assert.equal(scene.takingAfter(1, due * LIMIT - 100), null);
     assert.equal(scene.takingAfter(2, 100), 2);
   }
 });
 
-test("SnapshotTaker: overwrites whose copies are deferred do not postpone the snapshot", () => {
+test("SnapshotTaker: overwrites of bulky values do not postpone the snapshot", () => {
   const scene = new TakerFixture(LIMIT);
-  scene.machine.uncopiedBytes = LIMIT;
+  scene.machine.bulkyBytes = LIMIT;
   assert.equal(scene.takingAfter(1, LIMIT), 1);
 });
 

@@ -82,6 +82,7 @@ export function testNode({
       snapshots: new SimSnapshotStore({ files, current: () => disk.snapshot, later }),
       addresses: new Map(["n1", "n2", "n3"].map((id) => [id, `${id}:1`])),
       persist: (_batch, done) => later(done),
+      readEntries: (from, to, done) => later(() => done(disk.read(from, to))),
       sizeBytes: () => 0,
       close: () => Promise.resolve(),
       peerIdentity: (id) => rows.get(id) ?? null,

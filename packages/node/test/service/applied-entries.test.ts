@@ -22,13 +22,17 @@ function read(after: Partial<LineagePosition> | null, data: Uint8Array = Buffer.
     { number: 6, id: 66, revision: 70 },
   ];
   const position = { index: 12, term: 2, revision: 60, epochNumber: 5, epochId: 55, ...after };
-  const call: Parameters<typeof readAppliedEntries> = [
+  const call: Parameters<typeof hasBacklog> = [
     {
       identity: { clusterId: "c" },
       driver: {
         lastApplied: 20,
         termAt,
-        entryAt,
+        sizeAt: (index) => (entryAt(index) === null ? 0 : 32 + data.length),
+        readEntries: (from, to, done) =>
+          done(
+            Array.from({ length: to + 1 - from }, (_, at) => entryAt(from + at) ?? assert.fail()),
+          ),
         view: () => ({ role: "leader", origin: { id: "o", founders: [] } }),
       },
       store: { revision: 90, epochs, hasApplication: false, level: 7 },
@@ -36,8 +40,10 @@ function read(after: Partial<LineagePosition> | null, data: Uint8Array = Buffer.
     },
     { type: "ReadEntries", requestId: 1, after: after === null ? null : position },
   ];
-  const reply = readAppliedEntries(...call);
-  assert.ok("type" in reply && reply.type === "ReadEntriesReply");
+  const replies: Parameters<Parameters<typeof readAppliedEntries>[2]>[0][] = [];
+  readAppliedEntries(...call, (reply) => replies.push(reply));
+  const [reply] = replies;
+  assert.ok(reply !== undefined && "type" in reply && reply.type === "ReadEntriesReply");
   return {
     ...reply,
     hasBacklog: hasBacklog(...call),

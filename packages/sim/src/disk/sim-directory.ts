@@ -43,6 +43,10 @@ export class SimDirectory implements NodeDirectory {
     this.#options.storage.persist(batch, done);
   }
 
+  readEntries(...read: Parameters<Storage["readEntries"]>): void {
+    this.#options.storage.readEntries(...read);
+  }
+
   sizeBytes(): number {
     return this.#options.storage.sizeBytes();
   }

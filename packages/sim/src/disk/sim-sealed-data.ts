@@ -1,7 +1,6 @@
 import type { BackupSource } from "@quorate/wire/backup";
 import { BackupEncoder } from "@quorate/wire/backup";
-import type { RecoveredState } from "@quorate/node/internal/raft/index";
-import type { SealedData, Seal } from "@quorate/node/internal/storage/directory/seal";
+import type { SealedData, SealedLog, Seal } from "@quorate/node/internal/storage/directory/seal";
 import type { DirectoryListener } from "@quorate/node/internal/storage/index";
 import type { SimDisk } from "@quorate/node/internal/lab/model/disk/sim-disk";
 import type { SimSnapshotFiles } from "./sim-snapshot-store.ts";
@@ -55,10 +54,16 @@ export class SimSealedData<Data extends VolumeContents> implements SealedData {
     this.#volume.unseal();
   }
 
-  async read(listener: DirectoryListener): Promise<RecoveredState> {
+  async read(listener: DirectoryListener): Promise<SealedLog> {
     await this.waitForSync();
     for (const piece of snapshotChunks(this.data)) listener.onSnapshotRead(piece);
-    return this.data.disk.recover();
+    const { disk } = this.data;
+    return {
+      recovered: disk.recover(),
+      readEntries: (fromIndex, toIndex, done) =>
+        queueMicrotask(() => done(disk.read(fromIndex, toIndex))),
+      close: () => Promise.resolve(),
+    };
   }
 
   readSnapshot(): Iterable<Uint8Array> {

@@ -1,10 +1,12 @@
 import { crc32 } from "node:zlib";
 
-import type { LogEntry } from "@quorate/wire";
+import type { LogIndex } from "@quorate/wire";
 import { configurationOf, decodeEntries, encodeEntries } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
 import type { PersistBatch, RecoveredState } from "@quorate/node/internal/raft/index";
 import { assert, isAsUpToDate } from "@quorate/node/internal/raft/index";
+import type { ReadResult, Storage } from "@quorate/node/internal/ports/storage";
+import { recoveredStateOf } from "@quorate/node/internal/storage/log/log-scan";
 import { BatchValidator } from "@quorate/node/internal/storage/log/batch-validator";
 import { PAGE_BYTES } from "@quorate/node/internal/storage/contracts/schema";
 import { fromErrorRecord } from "@quorate/node/internal/storage/failures/storage-error";
@@ -18,6 +20,7 @@ import { WalFile } from "@quorate/node/internal/storage/log/wal-file";
 import { FAULT_POLL_US } from "@quorate/node/internal/lab/model/disk/disk-trouble";
 import { requireNoSecondBootstrap, requireNoSecondProcess } from "./directory-misuse.ts";
 import { requireInvariant } from "@quorate/node/internal/lab/model/checkers/invariant-violation";
+import { SimLogReads } from "./sim-log-reads.ts";
 import type { CrashableStorage, SimStorageContext } from "./sim-storage.ts";
 import { syncDurationUs } from "./sim-storage.ts";
 import type { DirectoryImage, SqliteDirectory } from "./sqlite-directory.ts";
@@ -100,6 +103,8 @@ export class SqliteSimStorage implements CrashableStorage {
   readonly #directory: SqliteDirectory;
   readonly #loop: StorageLoop;
   readonly #batchValidator: BatchValidator;
+  readonly #reads: SimLogReads;
+  #readResult: ReadResult = [];
   readonly #pendingBatches: PendingBatch[] = [];
   /** The files' contents just before the sync that is planned to fail; null if none is. */
   #imageBeforeFailure: DirectoryImage | null = null;
@@ -126,6 +131,7 @@ export class SqliteSimStorage implements CrashableStorage {
   constructor(context: SimStorageContext, directory: SqliteDirectory) {
     this.#context = context;
     this.#directory = directory;
+    this.#reads = new SimLogReads(context, (from, to) => this.#readNow(from, to));
     const { process } = context;
     const collector = new OpenReportCollector();
     let onReport = (report: StorageReport): void => collector.onReport(report);
@@ -213,6 +219,10 @@ export class SqliteSimStorage implements CrashableStorage {
     directory.removeOldFiles();
   }
 
+  readEntries(...read: Parameters<Storage["readEntries"]>): void {
+    this.#reads.start(...read);
+  }
+
   sizeBytes(): number {
     return this.#sizeBytes;
   }
@@ -220,6 +230,13 @@ export class SqliteSimStorage implements CrashableStorage {
   close(): Promise<void> {
     assert(this.#hasCrashed, "a simulated process ends by crashes only");
     return Promise.resolve();
+  }
+
+  #readNow(fromIndex: LogIndex, toIndex: LogIndex): ReadResult {
+    this.#readResult = new Error("the storage has stopped");
+    if (!this.#hasCrashed && !this.#hasFailed)
+      this.#sendToLoop({ kind: "read", fromIndex, toIndex });
+    return this.#readResult;
   }
 
   #imageAfterPowerCut(survivingBatchCount: number): DirectoryImage {
@@ -372,6 +389,12 @@ export class SqliteSimStorage implements CrashableStorage {
       case "durable":
         this.#onDurable(report.ticket);
         return;
+      case "read":
+        this.#readResult = decodeEntries(report.records);
+        return;
+      case "readFailed":
+        this.#readResult = fromErrorRecord(report.error);
+        return;
       case "size":
         this.#sizeBytes = report.sizeBytes;
         return;
@@ -399,8 +422,7 @@ export class SqliteSimStorage implements CrashableStorage {
       case "closed":
         return;
       case "snapshotFound":
-      case "entries":
-      case "entriesAgain":
+      case "verified":
       case "opened":
       case "refused":
       case "lost":
@@ -474,24 +496,19 @@ export class SqliteSimStorage implements CrashableStorage {
 
 /** Collects the reports that the storage loop sends while it opens the database. */
 class OpenReportCollector {
-  #entries: LogEntry[] = [];
-  #contents: DirectoryContents | null = null;
+  #opened: Extract<StorageReport, { kind: "opened" }> | null = null;
 
   onReport(report: StorageReport): void {
-    if (report.kind === "entries") this.#entries.push(...decodeEntries(report.records));
-    else if (report.kind === "entriesAgain") this.#entries = [];
-    else if (report.kind === "snapshotFound") return;
-    else if (report.kind === "opened") this.#contents = report.contents;
-    else if (report.kind === "refused") throw fromErrorRecord(report.error);
-    else assert(false, `a start reported ${report.kind}`);
+    if (report.kind === "snapshotFound" || report.kind === "verified") return;
+    if (report.kind === "refused") throw fromErrorRecord(report.error);
+    assert(report.kind === "opened", `a start reported ${report.kind}`);
+    this.#opened = report;
   }
 
   result(): { readonly contents: DirectoryContents; readonly recovered: RecoveredState } {
-    const contents = this.#contents;
-    assert(contents !== null, "the storage loop did not open");
-    const { hardState, snapshot, beforeFirst, voteFloor } = contents;
-    const entries = this.#entries.filter(({ index }) => index > beforeFirst.index);
-    return { contents, recovered: { hardState, entries, snapshot, beforeFirst, voteFloor } };
+    assert(this.#opened !== null, "the storage loop did not open");
+    const { contents, log } = this.#opened;
+    return { contents, recovered: recoveredStateOf(contents, log) };
   }
 }
 

@@ -112,6 +112,7 @@ export class RunningMember {
       random,
       speed: diskSpeed,
       coverage: world.coverage,
+      lastApplied: () => this.driver.lastApplied,
       onSyncStarted: (durationUs) => settings.onSyncStarted?.(durationUs),
       onFailure: (reason) => this.#storageFailed(reason),
     });
@@ -192,6 +193,7 @@ export class RunningMember {
         coverage.add("snapshotsTaken");
         trace.record("snapshot", id, lastIncludedIndex);
       },
+      onEntryUnreadable: () => coverage.add("logReadsFailed"),
       onSnapshotDamaged: () => coverage.add("snapshotsDamaged"),
       onSnapshotRejected: (_name, failure) => {
         throw new InvariantViolation("Snapshot Equals Replay", `${id} keeps its log: ${failure}`);

@@ -43,6 +43,7 @@ export const NODE_EVENT_KINDS = [
   "stateDiverged",
   "stateMatches",
   "snapshotRejected",
+  "entryUnreadable",
   "diskFaultInjected",
   "diskFaultCleared",
   "networkFaultInjected",

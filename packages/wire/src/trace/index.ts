@@ -8,6 +8,7 @@ export {
   blankBytes,
   contentOf,
   END,
+  entriesOf,
   entryOf,
   isEffect,
   messageOf,

@@ -90,6 +90,13 @@ export function writeEntries(cells: Cells, entries: readonly LogEntry[]): void {
   cells.push(END);
 }
 
+/** Decodes entries from the cells that {@link writeEntries} wrote. */
+export function entriesOf(cells: Row): LogEntry[] {
+  return Array.from({ length: cells.length / 3 }, (_, at) =>
+    entryOf(...(cells.slice(3 * at, 3 * at + 3) as Parameters<typeof entryOf>)),
+  );
+}
+
 /** Writes the message and ends the row. */
 export function writeMessage(cells: Cells, message: RaftMessage): void {
   if (message.type === "AppendEntries") {
@@ -120,9 +127,7 @@ export function writeMessage(cells: Cells, message: RaftMessage): void {
 export function messageOf([type, ...cells]: Row): RaftMessage {
   if (type === "AppendEntries") {
     const [term, leaderId, prevLogIndex, prevLogTerm, leaderCommit, round, ...rest] = cells;
-    const entries = Array.from({ length: rest.length / 3 }, (_, at) =>
-      entryOf(...(rest.slice(3 * at, 3 * at + 3) as Parameters<typeof entryOf>)),
-    );
+    const entries = entriesOf(rest);
     return {
       type,
       term,

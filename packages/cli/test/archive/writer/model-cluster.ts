@@ -65,13 +65,16 @@ export class ModelCluster {
 
   read(after: LineagePosition | null): ReadEntriesReply {
     const { log, epochs, origin, replaces } = this.branch;
-    const reply = readAppliedEntries(
+    const replies: Parameters<Parameters<typeof readAppliedEntries>[2]>[0][] = [];
+    readAppliedEntries(
       {
         identity: { clusterId: "c" },
         driver: {
           lastApplied: log.length,
           termAt: (index) => (index < this.#compacted ? null : (log[index - 1]?.term ?? null)),
-          entryAt: (index) => (index <= this.#compacted ? null : (log[index - 1] ?? null)),
+          sizeAt: (index) =>
+            index <= this.#compacted ? 0 : 32 + (log[index - 1]?.data.length ?? 0),
+          readEntries: (from, to, done) => done(log.slice(from - 1, to)),
           view: () => ({
             role: this.isLeaderRead ? "leader" : "follower",
             origin: { id: origin, replaces, founders: [] },
@@ -87,8 +90,10 @@ export class ModelCluster {
         wallMs: () => this.wallMs(this.isLeaderRead),
       },
       { type: "ReadEntries", requestId: 1, after },
+      (reply) => replies.push(reply),
     );
-    assert.ok("type" in reply && reply.type === "ReadEntriesReply");
+    const [reply] = replies;
+    assert.ok(reply !== undefined && "type" in reply && reply.type === "ReadEntriesReply");
     const { summary: _, ...released } = reply;
     return this.isReleased ? released : reply;
   }

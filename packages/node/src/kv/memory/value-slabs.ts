@@ -37,10 +37,8 @@ const DEAD_BYTES_TOLERATED = 32 * 1024 * 1024;
 const COMPACTION_STEP_MAX_PAIRS = 16;
 /** A compaction step ends once it has copied this many bytes. */
 const COMPACTION_STEP_MAX_BYTES = 32 * 1024;
-/** A smaller value is copied at once, because a borrowed one needs several objects on the heap. */
-const DEFERRED_COPY_MIN_BYTES = 4 * 1024;
-/** Twice a batch of writes, so that the deferred copies outpace the writers. */
-const DEFERRED_COPY_STEP_BYTES = 128 * 1024;
+/** The smallest value that counts in {@link ValueSlabs.bulkyBytes}. */
+const BULKY_VALUE_MIN_BYTES = 4 * 1024;
 
 /**
  * A run of `count` consecutive key-value pairs, in the same format as in a slab. The pairs occupy
@@ -91,8 +89,8 @@ interface Slab {
  * slab's bytes belong to freed (dead) pairs, the slab is compacted in small steps: its live pairs
  * move to the end of the newest slab.
  *
- * A value that fills a large buffer is borrowed for good. Other values of a few KiB would keep their
- * neighbours in memory, so their copy is only deferred until the log has discarded their entries.
+ * A value that fills a large buffer is borrowed. Any other is copied, or it would keep its neighbours
+ * in memory after the log has evicted their entry.
  */
 export class ValueSlabs {
   readonly #owner: SlabOwner;
@@ -112,15 +110,8 @@ export class ValueSlabs {
   /** The slabs whose borrowed pairs are included in {@link borrowedBytes}. */
   #borrowingSlabs = new Set<Slab>();
   #borrowedBytes = 0;
-  /** The slabs whose values are included in {@link uncopiedBytes}. */
-  #uncopiedSlabs = new Set<Slab>();
-  #uncopiedBytes = 0;
-  /** The uncopied slabs of the entries that a snapshot covers. Some may have been released. */
-  #coveredSlabs: Slab[] = [];
-  /** Those whose entries the log has discarded. */
-  #slabsToCopy: Slab[] = [];
+  #bulkyBytes = 0;
   #entryData: Uint8Array | null = null;
-  #isEntryLogged = false;
 
   constructor(owner: SlabOwner) {
     this.#owner = owner;
@@ -139,61 +130,30 @@ export class ValueSlabs {
     return this.#borrowedBytes;
   }
 
-  /** Like {@link borrowedBytes}, for the pairs whose copy is only deferred. */
-  get uncopiedBytes(): number {
-    return this.#uncopiedBytes;
+  /** Size of the pairs with values of a few KiB that were copied since then, live or not. */
+  get bulkyBytes(): number {
+    return this.#bulkyBytes;
   }
 
-  /** Resets {@link borrowedBytes} and {@link uncopiedBytes}. Call this when a snapshot begins. */
+  /** Resets {@link borrowedBytes} and {@link bulkyBytes}. Call this when a snapshot begins. */
   resetBorrowedBytes(): void {
     this.#borrowingSlabs = new Set();
     this.#borrowedBytes = 0;
-    this.#coveredSlabs = [...this.#coveredSlabs, ...this.#uncopiedSlabs];
-    this.#uncopiedSlabs = new Set();
-    this.#uncopiedBytes = 0;
+    this.#bulkyBytes = 0;
   }
 
-  /**
-   * Call when the log has discarded the entries of that snapshot. Copying their values sooner would
-   * double their memory.
-   */
-  onLogCompacted(): void {
-    this.#slabsToCopy = [...this.#coveredSlabs, ...this.#slabsToCopy];
-    this.#coveredSlabs = [];
-  }
-
-  /** Makes a few of the deferred copies that are due, and returns their size. Locations may change. */
-  copyStep(): number {
-    let copiedBytes = 0;
-    while (copiedBytes < DEFERRED_COPY_STEP_BYTES) {
-      const slab = this.#slabsToCopy.pop();
-      if (slab === undefined) break;
-      copiedBytes += slab.end;
-      if (slab.liveBytes === 0) continue;
-      const slot = slab.view.getUint32(0);
-      const location = slab.number * SLAB_BYTES;
-      this.#owner.moved(slot, this.#copy(slot, this.keyAt(location), this.valueViewAt(location)));
-      this.#release(slab);
-    }
-    return copiedBytes;
-  }
-
-  /**
-   * Lets {@link store} borrow from the entry that is being applied. `isLogged` says that a log keeps
-   * the entry, unchanged, until {@link onLogCompacted}.
-   */
-  beginEntry(data: Uint8Array, isLogged: boolean): void {
+  /** Lets {@link store} borrow from the entry that is being applied. */
+  beginEntry(data: Uint8Array): void {
     this.#entryData = data;
-    this.#isEntryLogged = isLogged;
   }
 
   /** Stores the key and value of the record in `slot`, and returns their location. */
   store(slot: number, key: Uint8Array, value: Uint8Array): number {
-    const isBorrowed =
-      value.length >= DEFERRED_COPY_MIN_BYTES &&
-      value.buffer === this.#entryData?.buffer &&
-      (this.#isEntryLogged || isLasting(value));
-    return isBorrowed ? this.#borrow(slot, key, value) : this.#copy(slot, key, value);
+    if (value.length >= BULKY_VALUE_MIN_BYTES && value.buffer === this.#entryData?.buffer) {
+      if (isLasting(value)) return this.#borrow(slot, key, value);
+      this.#bulkyBytes += key.length + value.length;
+    }
+    return this.#copy(slot, key, value);
   }
 
   #copy(slot: number, key: Uint8Array, value: Uint8Array): number {
@@ -249,9 +209,8 @@ export class ValueSlabs {
    */
   stableValueAt(location: number): Uint8Array {
     const value = this.valueViewAt(location);
-    const { holdsManyPairs, borrowedValue } = this.#slabAt(location);
     // A view of a larger buffer would keep more memory alive than its reader is charged for.
-    if (borrowedValue === null ? !holdsManyPairs : isLasting(value)) return value;
+    if (!this.#slabAt(location).holdsManyPairs) return value;
     // Allocate from Node's Buffer pool. For a small value, a separate allocation would cost more
     // than the rest of the read.
     const { buffer, byteOffset } = Buffer.allocUnsafe(value.length);
@@ -336,10 +295,7 @@ export class ValueSlabs {
     this.#slabs.length = 0;
     this.#spareBuffers.length = 0;
     this.#compactionQueue.length = 0;
-    this.#coveredSlabs = [];
-    this.#slabsToCopy = [];
     this.#borrowingSlabs.clear();
-    this.#uncopiedSlabs.clear();
     this.#currentSlab = null;
     this.#entryData = null;
     this.#reservedBytes = 0;
@@ -391,13 +347,8 @@ export class ValueSlabs {
     const slab = this.#addSlab(allocateSlab(storedPairBytes(key.length)), false);
     slab.bytes.set(key, PAIR_HEADER_BYTES);
     slab.borrowedValue = new Uint8Array(value.buffer, value.byteOffset, value.length);
-    if (isLasting(value)) {
-      this.#borrowingSlabs.add(slab);
-      this.#borrowedBytes += key.length + value.length;
-    } else {
-      this.#uncopiedSlabs.add(slab);
-      this.#uncopiedBytes += key.length + value.length;
-    }
+    this.#borrowingSlabs.add(slab);
+    this.#borrowedBytes += key.length + value.length;
     this.#reservedBytes += value.length;
     return this.#addHeader(slab, slot, key.length, value.length);
   }
@@ -472,7 +423,6 @@ export class ValueSlabs {
     if (slab.borrowedValue !== null) {
       const pairBytes = slab.view.getUint32(4) + borrowedBytes;
       if (this.#borrowingSlabs.delete(slab)) this.#borrowedBytes -= pairBytes;
-      if (this.#uncopiedSlabs.delete(slab)) this.#uncopiedBytes -= pairBytes;
       slab.borrowedValue = null;
     }
     this.#reservedBytes -= slab.bytes.byteLength + borrowedBytes;

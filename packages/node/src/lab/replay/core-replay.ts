@@ -1,6 +1,13 @@
 import type { InstallSnapshot, Origin } from "@quorate/wire";
 import { decodeConfiguration, encodeConfiguration } from "@quorate/wire";
-import { blankBytes, type Cells, messageOf, type Row, rowsOf } from "@quorate/wire/trace";
+import {
+  blankBytes,
+  type Cells,
+  entriesOf,
+  messageOf,
+  type Row,
+  rowsOf,
+} from "@quorate/wire/trace";
 import type { RaftConfig, RaftCore } from "../../raft/index.ts";
 import { decodeCheckpointLog, type SavedCheckpoint } from "../../trace/checkpoint.ts";
 import { TracedCore } from "../../trace/traced-core.ts";
@@ -90,6 +97,10 @@ function applyInput(core: RaftCore, [kind, firstArgument, ...rest]: Row): unknow
       return core[kind]();
     case "persisted":
       return core.persisted(Number(firstArgument));
+    case "entriesRead":
+      return core.entriesRead(firstArgument === null ? null : firstArgumentText, entriesOf(rest));
+    case "entryUnreadable":
+      return core.entryUnreadable(Number(firstArgument));
     case "snapshotTaken":
       return core.snapshotTaken(Number(firstArgument), rest[0] !== false);
     case "receive":

@@ -106,8 +106,7 @@ export class LowSpaceFollowers implements DriverObserver<unknown> {
   #hasSpaceForBacklog(id: NodeId, { freeBytes, windowBytes, storedIndex }: SpaceReport): boolean {
     const { driver } = this.#node;
     const firstIndex = Math.max(storedIndex + 1, driver.view().firstLogIndex);
-    const backlogBytes =
-      (driver.entryAt(firstIndex)?.data.length ?? 0) + driver.bytesAfter(firstIndex);
+    const backlogBytes = driver.sizeAt(firstIndex) + driver.bytesAfter(firstIndex);
     if (backlogBytes <= windowBytes) return true;
     return (
       this.#neededForQuorum.includes(id) &&

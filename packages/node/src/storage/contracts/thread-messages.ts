@@ -1,6 +1,6 @@
-import type { ClusterId, EntryId, Incarnation, NodeId } from "@quorate/wire";
+import type { ClusterId, EntryId, Incarnation, LogIndex, NodeId } from "@quorate/wire";
 
-import type { HardState, SnapshotPoint, SnapshotSwitch } from "../../raft/index.ts";
+import type { HardState, OutlineImage, SnapshotPoint, SnapshotSwitch } from "../../raft/index.ts";
 import type { Shortage } from "../failures/shortage.ts";
 import type { StorageErrorRecord } from "../failures/storage-error.ts";
 
@@ -81,16 +81,19 @@ export type StorageRequest =
       readonly peer: PeerIdentity;
     }
   | { readonly kind: "raiseFormat"; readonly formatVersion: number; readonly ticket: number }
+  /** Each read is answered by one `read` or `readFailed` report, in order. */
+  | { readonly kind: "read"; readonly fromIndex: LogIndex; readonly toIndex: LogIndex }
   | { readonly kind: "limitSize"; readonly sizeMaxBytes: number }
   /** Return the unused pages to the file system, without waiting for an idle moment. */
   | { readonly kind: "shrink" }
   | { readonly kind: "close" };
 
+export type StorageRead = Extract<StorageRequest, { readonly kind: "read" }>;
+
 export type StorageWrite = Extract<StorageRequest, { readonly ticket: number }>;
 
 /**
- * What the storage thread read when it opened the data directory. The log entries are not included:
- * the thread sends them beforehand, in `entries` reports.
+ * What the storage thread read when it opened the data directory. The log entries are not included.
  */
 export interface DirectoryContents {
   readonly identity: DirectoryIdentity;
@@ -110,6 +113,14 @@ export interface DirectoryContents {
   readonly warning: string | null;
 }
 
+/** What a starting node keeps of its log. */
+export interface ScannedLog {
+  /** The newest entries, in chunks in the format of `encodeEntries`. */
+  readonly tail: readonly Uint8Array[];
+  /** Null if `tail` is the whole log. */
+  readonly outline: OutlineImage | null;
+}
+
 /** A file was deleted, replaced or overwritten while it was open. */
 export interface FileLoss {
   /** Describes what happened to the file. */
@@ -124,14 +135,21 @@ export interface FileLoss {
 /** A report from the storage thread. */
 export type StorageReport =
   /**
-   * Names the snapshot that precedes the log. Sent before the entries, so that the snapshot file
+   * Names the snapshot that precedes the log. Sent first, so that the snapshot file
    * can be verified while the log is still being read.
    */
   | { readonly kind: "snapshotFound"; readonly point: SnapshotPoint }
-  | { readonly kind: "entries"; readonly records: Uint8Array }
-  /** Discard the entries received so far: the log will be sent again. */
-  | { readonly kind: "entriesAgain" }
-  | { readonly kind: "opened"; readonly contents: DirectoryContents; readonly sizeBytes: number }
+  /** This many more bytes of the log have been verified. */
+  | { readonly kind: "verified"; readonly bytes: number }
+  | {
+      readonly kind: "opened";
+      readonly contents: DirectoryContents;
+      readonly log: ScannedLog;
+      readonly sizeBytes: number;
+    }
+  /** Verified entries, in the format of `encodeEntries`. */
+  | { readonly kind: "read"; readonly records: Uint8Array }
+  | { readonly kind: "readFailed"; readonly error: StorageErrorRecord }
   | { readonly kind: "refused"; readonly error: StorageErrorRecord }
   /** Every write up to and including this ticket is durable. */
   | { readonly kind: "durable"; readonly ticket: number }

@@ -1,7 +1,8 @@
 import type { ClusterId, RecoveryPlan, SurvivorLog } from "@quorate/wire";
 import type { BackupSource } from "@quorate/wire/backup";
 import type { Chunks } from "../../ports/state-machine.ts";
-import type { RecoveredState, SnapshotPoint } from "../../raft/index.ts";
+import type { SnapshotPoint } from "../../raft/index.ts";
+import type { Storage } from "../../ports/storage.ts";
 import type { DirectoryListener } from "../contracts/directory-listener.ts";
 import type { PeerRows } from "./waiting-directory.ts";
 
@@ -59,8 +60,8 @@ export interface SealedData {
   reseal(seal: Seal): void;
   /** Cancels the recovery: at its next start, the node is a member of the old cluster again. */
   unseal(): void;
-  /** Streams the snapshot to `listener`, and returns the log. */
-  read(listener: DirectoryListener): Promise<RecoveredState>;
+  /** Streams the snapshot to `listener`, and opens the log, which the caller must close. */
+  read(listener: DirectoryListener): Promise<SealedLog>;
   /** Reads the same snapshot as `read`, in chunks that the caller pulls. */
   readSnapshot(point: SnapshotPoint): Chunks;
   /** When the snapshot was written, in ms since 1970. 0 if there is no snapshot. */
@@ -93,3 +94,5 @@ export function checkSurvivor(log: SurvivorLog, plan: RecoveryPlan): string | nu
 export function formatApplyCommand({ id, lost }: RecoveryPlan): string {
   return `quorate recover --apply ${id}${lost.length === 0 ? "" : ` --lost ${lost.join(",")}`}`;
 }
+
+export type SealedLog = Pick<Storage, "recovered" | "readEntries" | "close">;

@@ -31,7 +31,7 @@ export class BatchValidator {
     this.#hardState = recovered.hardState;
     this.#beforeFirstIndex = recovered.beforeFirst.index;
     this.#lastIncludedIndex = recovered.snapshot.lastIncludedIndex;
-    this.#lastIndex = recovered.beforeFirst.index + recovered.entries.length;
+    this.#lastIndex = recovered.entries.at(-1)?.index ?? recovered.beforeFirst.index;
   }
 
   /** @throws InvariantError if `batch` cannot follow the previous batches. */

@@ -48,8 +48,8 @@ interface PeerRow extends PeerIdentity, Checksummed {
 
 /** Receives a database's contents as they are read, before all of it has been verified. */
 export interface LoadListener {
-  /** The snapshot that the log follows. */
-  onSnapshot(point: SnapshotPoint): void;
+  /** The snapshot that the log follows, and the stored commit index. Called before the entries. */
+  onSnapshot(point: SnapshotPoint, commitIndex: LogIndex): void;
   /** The next chunk of the log, in the format of `encodeEntries`. */
   onEntries(records: Uint8Array): void;
 }
@@ -126,7 +126,7 @@ export class DatabaseLoader {
     const peers = this.#readPeers();
     const storedHardState = this.#readHardState();
     const snapshot = this.#readSnapshotPoint();
-    listener.onSnapshot(snapshot);
+    listener.onSnapshot(snapshot, storedHardState.commitIndex);
     const bounds = this.#readLogBounds(snapshot);
     const context = { hardState: storedHardState, snapshot, beforeFirst: bounds.beforeFirst };
     const log = new LogReader(this.#database, this.#path, context, (records) => {

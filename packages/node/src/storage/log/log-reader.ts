@@ -1,6 +1,6 @@
 import { ENTRY_DATA_MAX_BYTES, entryChecksum, EntryWriter } from "@quorate/wire";
 import type { EntryId, EntryKind, LogIndex } from "@quorate/wire";
-import type { Database } from "better-sqlite3";
+import type { Database, Statement } from "better-sqlite3";
 
 import type { HardState, SnapshotPoint } from "../../raft/index.ts";
 import { damaged } from "../failures/storage-error.ts";
@@ -25,6 +25,8 @@ interface LogRow {
   readonly data: Uint8Array;
   readonly checksum: number;
 }
+
+type RawLogRow = [idx: number, term: number, kind: EntryKind, data: Uint8Array, checksum: number];
 
 /** State from the database's other tables, used to validate the log. */
 export interface LogContext {
@@ -230,6 +232,52 @@ export class LogReader {
 
   #flush(): void {
     if (this.#chunk.sizeBytes > 0) this.#onEntries(this.#chunk.take());
+  }
+}
+
+/** Reads entries back while the node runs. */
+export class RangeReader {
+  readonly #selectRows: Statement<[LogIndex, LogIndex], RawLogRow>;
+  readonly #writer = new EntryWriter(INITIAL_BUFFER_BYTES);
+
+  constructor(database: Database) {
+    this.#selectRows = database
+      .prepare<[LogIndex, LogIndex], RawLogRow>(
+        "SELECT idx, term, kind, data, checksum FROM log WHERE idx BETWEEN ? AND ? ORDER BY idx",
+      )
+      .raw();
+  }
+
+  /**
+   * Returns the entries from `fromIndex` on, in the format of `encodeEntries`. It stops before an
+   * entry that is missing or damaged, and once `isPastDeadline` returns true.
+   * @throws if the first entry cannot be read.
+   */
+  read(fromIndex: LogIndex, toIndex: LogIndex, isPastDeadline: () => boolean): Uint8Array {
+    const writer = this.#writer;
+    let nextIndex = fromIndex;
+    try {
+      for (const [idx, term, kind, data, checksum] of this.#selectRows.iterate(
+        fromIndex,
+        toIndex,
+      )) {
+        const row = { idx, term, kind, data, checksum };
+        if (idx !== nextIndex || !hasValidFields(row)) break;
+        if (
+          writer.add({ index: idx, term, kind, data }) !== checksum &&
+          !isNoopWithoutChecksum(row)
+        ) {
+          writer.removeLast();
+          break;
+        }
+        nextIndex += 1;
+        if (isPastDeadline()) break;
+      }
+    } catch (error) {
+      if (nextIndex === fromIndex) throw error;
+    }
+    if (nextIndex === fromIndex) throw new Error("it is missing or does not match its checksum");
+    return writer.take();
   }
 }
 

@@ -1,14 +1,18 @@
+import type { LogIndex } from "@quorate/wire";
+import { errorText } from "@quorate/wire/text";
+
 import type { Timer } from "../../ports/clock.ts";
 import type { Random } from "../../ports/random.ts";
 import type { SnapshotPoint } from "../../raft/index.ts";
 import { FILE_CHECK_MS } from "../failures/lost-files.ts";
 import type { LogDatabase } from "../log/log-database.ts";
+import { LogScan } from "../log/log-scan.ts";
 import { openLogDatabase } from "../log/open-database.ts";
 import type { OpenWal } from "../log/open-database.ts";
-import { fromSystemError, toErrorRecord } from "../failures/storage-error.ts";
-import type { StorageError } from "../failures/storage-error.ts";
+import { fromSystemError, StorageError, toErrorRecord } from "../failures/storage-error.ts";
 import type {
   FileLoss,
+  StorageRead,
   StorageReport,
   StorageRequest,
   StorageThreadOptions,
@@ -47,6 +51,8 @@ const IDLE_MS = 100;
 const COMPACTION_PAUSE_MS = 2;
 /** Time limit of a compaction step, provided that compaction is keeping up with the writes. */
 const COMPACTION_STEP_MS = 4;
+/** Time limit of a read, which then returns the entries that it has. Writes wait meanwhile. */
+const READ_STEP_MS = 10;
 /** Retry interval for a write that ran out of disk space. */
 const DISK_FULL_RETRY_MS = 500;
 
@@ -101,19 +107,25 @@ export class StorageLoop {
   }
 
   /**
-   * Opens the database and sends its contents to the host. After repairing a damaged log or freeing
-   * disk space, reading restarts from the first entry. The host then gets an `entriesAgain` report,
-   * and must discard the entries received so far.
+   * Opens the database and sends its contents to the host.
    *
    * If the database cannot be opened, the host gets a `refused` report, and must send no requests.
    */
   open(): void {
     const host = this.#host;
     try {
+      let scan = new LogScan(0);
       const listener = {
-        onSnapshot: (point: SnapshotPoint) => host.report({ kind: "snapshotFound", point }),
-        onEntries: (records: Uint8Array) => host.report({ kind: "entries", records }),
-        onAgain: () => host.report({ kind: "entriesAgain" }),
+        onSnapshot: (point: SnapshotPoint, commitIndex: LogIndex) => {
+          scan = new LogScan(commitIndex);
+          host.report({ kind: "snapshotFound", point });
+        },
+        onEntries: (records: Uint8Array) => {
+          host.report({ kind: "verified", bytes: records.length });
+          scan.add(records);
+        },
+        // Each pass begins with `onSnapshot`, which starts a new scan.
+        onAgain: () => undefined,
       };
       const { database, contents } = openLogDatabase(this.#options, listener, this.#openWal);
       this.#database = database;
@@ -121,7 +133,12 @@ export class StorageLoop {
         database.watchFiles();
         this.#checkFilesLater(database);
       }
-      host.report({ kind: "opened", contents, sizeBytes: database.sizeBytes() });
+      host.report({
+        kind: "opened",
+        contents,
+        log: scan.result(),
+        sizeBytes: database.sizeBytes(),
+      });
     } catch (error) {
       host.report({ kind: "refused", error: toErrorRecord(this.#toStorageError(error)) });
       return;
@@ -135,9 +152,12 @@ export class StorageLoop {
     if (database === null) return;
     this.#hadRequest = true;
     try {
-      const { writes, isClosing } = this.#drainRequestQueue(firstRequest, database);
+      const { writes, reads, isClosing } = this.#drainRequestQueue(firstRequest, database);
+      const hasOnlyReads = reads.length > 0 && writes.length === 0 && !this.#isShrinking;
       this.#pendingWrites.push(...writes);
-      const isCommitted = this.#commitPending(database);
+      // A reader must not make a full disk retry its writes, or wait for a step of compaction.
+      const isCommitted = !hasOnlyReads && this.#commitPending(database);
+      for (const read of reads) this.#read(database, read);
       if (isClosing) this.#close(database);
       else if (isCommitted && !this.#isDiskFull) this.#maintain(database, false);
     } catch (error) {
@@ -152,17 +172,19 @@ export class StorageLoop {
   #drainRequestQueue(
     firstRequest: StorageRequest,
     database: LogDatabase,
-  ): { writes: StorageWrite[]; isClosing: boolean } {
+  ): { writes: StorageWrite[]; reads: StorageRead[]; isClosing: boolean } {
     const writes: StorageWrite[] = [];
+    const reads: StorageRead[] = [];
     let request: StorageRequest | null = firstRequest;
     while (request !== null) {
-      if (request.kind === "close") return { writes, isClosing: true };
+      if (request.kind === "close") return { writes, reads, isClosing: true };
       if (request.kind === "limitSize") database.limitSize(request.sizeMaxBytes);
       else if (request.kind === "shrink") this.#isShrinking = true;
+      else if (request.kind === "read") reads.push(request);
       else writes.push(request);
       request = this.#host.takeQueuedRequest();
     }
-    return { writes, isClosing: false };
+    return { writes, reads, isClosing: false };
   }
 
   /**
@@ -181,6 +203,23 @@ export class StorageLoop {
     if (this.#bytesSinceSizeCheck >= SIZE_CHECK_INTERVAL_BYTES) this.#reportSize(database);
     this.#host.report({ kind: "durable", ticket: last.ticket });
     return true;
+  }
+
+  #read(database: LogDatabase, { fromIndex, toIndex }: StorageRead): void {
+    const host = this.#host;
+    const endMs = host.nowMs() + READ_STEP_MS;
+    try {
+      const records = database.entries.read(fromIndex, toIndex, () => host.nowMs() >= endMs);
+      host.report({ kind: "read", records });
+    } catch (cause) {
+      const error = new StorageError({
+        code: "damaged",
+        subject: this.#options.databasePath,
+        verb: `did not return entry ${fromIndex}: ${errorText(cause)}`,
+        remedy: "Check the disk. The node repairs its log with a snapshot, or at its next start",
+      });
+      host.report({ kind: "readFailed", error: toErrorRecord(error) });
+    }
   }
 
   #reportSize(database: LogDatabase): void {

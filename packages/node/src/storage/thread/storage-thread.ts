@@ -21,7 +21,7 @@ export function serve(port: MessagePort, { options, memory }: ThreadData): void 
   const loop = new StorageLoop(
     {
       report: (report: StorageReport) => {
-        const transfer = report.kind === "entries" ? [report.records.buffer as ArrayBuffer] : [];
+        const transfer = recordsOf(report).map(({ buffer }) => buffer as ArrayBuffer);
         // "durable" is the most frequent report, so only its `ticket` (the write's sequence number)
         // is sent. A number is faster to post than an object.
         port.postMessage(report.kind === "durable" ? report.ticket : report, transfer);
@@ -39,6 +39,11 @@ export function serve(port: MessagePort, { options, memory }: ThreadData): void 
   );
   requests.listen((request) => loop.onRequest(request));
   loop.open();
+}
+
+function recordsOf(report: StorageReport): readonly Uint8Array[] {
+  if (report.kind === "opened") return report.log.tail;
+  return report.kind === "read" ? [report.records] : [];
 }
 
 assert(parentPort !== null, "the storage thread is a worker thread");

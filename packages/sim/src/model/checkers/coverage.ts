@@ -65,6 +65,8 @@ export const COVERAGE_MARKS = [
   "snapshotsOverChanges",
   "changesBehindSnapshots",
   "snapshotsDamaged",
+  "logReads",
+  "logReadsFailed",
   "originsMinted",
   "configurationsEntered",
   "configurationsLeft",

@@ -222,6 +222,15 @@ export class SimDisk {
     };
   }
 
+  /** Copies of the durable entries from `fromIndex` to `toIndex`, as far as the log has them. */
+  read(fromIndex: LogIndex, toIndex: LogIndex): LogEntry[] | Error {
+    const offset = fromIndex - this.#baseEntry.index - 1;
+    if (offset < 0 || fromIndex > this.lastIndex) return new Error(`entry ${fromIndex} is missing`);
+    return decodeEntries(
+      encodeEntries(this.#entries.slice(offset, offset + toIndex + 1 - fromIndex)),
+    );
+  }
+
   sizeBytes(): number {
     return this.#entries.reduce((sum, entry) => sum + entry.data.length, 0);
   }
