@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 
-/** A cgroup in which the kernel kills or throttles processes when memory runs out. */
+/** A cgroup in which the kernel kills processes when memory runs out. */
 export interface LimitedCgroup {
   readonly folder: string;
   readonly version: 1 | 2;
@@ -54,12 +54,12 @@ export function hasFreeBytes(cgroups: readonly LimitedCgroup[], neededBytes: num
 }
 
 /**
- * A running container can be resized. Above `memory.high` the kernel kills
- * nobody, but it throttles every process that allocates, the node too.
+ * A running container can be resized. `memory.high` does not count: there the kernel only reclaims and
+ * throttles, so a healthy cgroup that swaps stays at it, and may exceed it.
  */
 function limitOf({ folder, version }: Omit<LimitedCgroup, "limitBytes">): number {
-  const names = version === 2 ? ["max", "high"] : ["limit_in_bytes"];
-  return Math.min(...names.map((name) => readNumber(folder, name)).filter(isLimit));
+  const bytes = readNumber(folder, version === 2 ? "max" : "limit_in_bytes");
+  return isLimit(bytes) ? bytes : Infinity;
 }
 
 /** The contents of files, and the kernel's caches of their names and inodes. */

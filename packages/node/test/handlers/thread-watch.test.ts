@@ -80,7 +80,6 @@ test("thread watch: growth ends the process, but blames no call", () => {
 
 for (const [limit, usage, prefix] of [
   ["max", "current", ""],
-  ["high", "current", ""],
   ["limit_in_bytes", "usage_in_bytes", "total_"],
 ]) {
   test(`thread watch: a process that has grown ends before it fills memory.${limit}, of which cached files and names are free`, (t) => {
@@ -114,6 +113,17 @@ for (const [limit, usage, prefix] of [
     assert.equal(ends(0, 200), false, "the container was resized");
   });
 }
+
+test("thread watch: memory.high, where the kernel kills nobody, ends no process", (t) => {
+  const folder = temporaryFolder(t);
+  writeFileSync(join(folder, "memory.high"), `${512 * MIB}\n`);
+  writeFileSync(join(folder, "memory.current"), `${513 * MIB}\n`);
+  const ends = ["max", 1024 * MIB, 514 * MIB].map((max) => {
+    writeFileSync(join(folder, "memory.max"), `${max}\n`);
+    return watchAt(3, limitedCgroups([folder])).watch.check(0, 60 * MIB) !== null;
+  });
+  assert.deepEqual(ends, [false, false, true]);
+});
 
 test("cgroup: it is killed as a whole if it or a parent says so", (t) => {
   const [parent, own, v1] = [temporaryFolder(t), temporaryFolder(t), temporaryFolder(t)];
