@@ -1,4 +1,5 @@
 import type { Replica } from "../membership/replica.ts";
+import { ClockCheck } from "../service/writes/clock-check.ts";
 import { ClusterClock, newestCommandTimeMs } from "../service/writes/cluster-clock.ts";
 import { KeyExpiry } from "../service/writes/key-expiry.ts";
 import { MajorityClock } from "../service/writes/majority-clock.ts";
@@ -11,11 +12,23 @@ export function createClusterClock({ clock, store, driver, identity }: Replica):
 
 export function createKeyExpiry(node: Replica, clusterClock: ClusterClock): KeyExpiry {
   const { store, clock, driver, transport, wallMs } = node;
-  const majorityClock = new MajorityClock({
+  const sources = {
     nodeId: node.identity.nodeId,
     configuration: () => driver.live.configuration,
     wallMs,
+  };
+  const majorityClock = new MajorityClock({
+    ...sources,
     wallClockOf: (peer) => transport.wallClockOf(peer),
   });
-  return new KeyExpiry({ store, clock, clusterClock, majorityClock });
+  transport.onWallClock = () => {
+    for (const peer of majorityClock.outvoted()) transport.forgetWallClockIfDown(peer);
+  };
+  const clockCheck = new ClockCheck({
+    ...sources,
+    clock,
+    majorityClock,
+    readWallClock: (peer) => transport.readWallClock(peer),
+  });
+  return new KeyExpiry({ store, clock, clusterClock, majorityClock, clockCheck });
 }

@@ -29,6 +29,10 @@ export class PeerClock {
     this.#roundTripMs = roundTripMs;
   }
 
+  forget(): void {
+    this.#offsetMs = null;
+  }
+
   read(): WallClockBounds | null {
     if (this.#offsetMs === null) return null;
     const timeMs = this.#clock.nowMs() + this.#offsetMs;

@@ -117,6 +117,8 @@ export interface PeerContact {
  * {@link TcpTransport.accept}. Snapshots use separate connections.
  */
 export class TcpTransport implements Transport {
+  /** Called after each reading of a peer's wall clock. */
+  onWallClock: () => void = () => undefined;
   readonly #options: TcpTransportOptions;
   readonly #peers = new Map<NodeId, Peer>();
   readonly #inbound = new InboundConnections();
@@ -336,6 +338,17 @@ export class TcpTransport implements Transport {
     return this.#peers.get(id)?.messageLink.peerClock.read() ?? null;
   }
 
+  /** Reads the peer's wall clock now. Resolves with false if the peer is not connected. */
+  async readWallClock(id: NodeId): Promise<boolean> {
+    return (await this.#peers.get(id)?.messageLink.connection?.confirmAlive()) ?? false;
+  }
+
+  /** Drops the last reading of a disconnected peer, which no later one would correct. */
+  forgetWallClockIfDown(id: NodeId): void {
+    const link = this.#peers.get(id)?.messageLink;
+    if (link?.isConnected === false) link.peerClock.forget();
+  }
+
   /**
    * The state of the link to `id`, including any handshake refusal.
    *
@@ -406,6 +419,7 @@ export class TcpTransport implements Transport {
             onElsewhere?.(id, remoteAddress, preferredAddress);
           }
         },
+        onWallClock: () => this.onWallClock(),
         onDown: (refused) => this.#handlers?.onPeerDown(id, refused),
         onDialRoundFailed: () => {
           const { preferredAddress } = peer;

@@ -24,7 +24,7 @@ export interface ConnectionHandlers {
   onDrain?(): void;
   /** This side's wall clock, in ms since 1970, if its Pongs are to carry it. */
   wallMs?(): number;
-  /** The other side read its wall clock during the keep-alive's round trip that has just ended. */
+  /** The other side read its wall clock during a round trip that has just ended. */
   onWallClock?(wallMs: number, roundTripMs: number): void;
   /** The other side violated the protocol. Returns an explanation to send before closing. */
   onViolation?(error: ConnectionError): WireMessage;

@@ -148,6 +148,17 @@ function sizeOf(key: string, value: string | null): number {
   return key.length + (value?.length ?? 0);
 }
 
+/** Adds `delayMs` to the expiry times of encoded writes, in place. */
+export function shiftExpiryTimes(encoded: Uint8Array, delayMs: number): void {
+  const bytes = Buffer.from(encoded.buffer, encoded.byteOffset, encoded.length);
+  for (let at = 0; at < bytes.length; at = endOfRecord(bytes, endOfRecord(bytes, at))) {
+    const kindAt = at + RECORD_HEADER_BYTES;
+    if (bytes[kindAt] !== PUT_WITH_EXPIRY) continue;
+    const timeMs = bytes.readUIntBE(kindAt + 1, TIME_BYTES) + delayMs;
+    bytes.writeUIntBE(Math.min(timeMs, EXPIRY_MAX_MS), kindAt + 1, TIME_BYTES);
+  }
+}
+
 export function decodeKeyWrites(encoded: Uint8Array): KeyWrite[] {
   const writes: KeyWrite[] = [];
   for (let at = 0; at < encoded.length;) {

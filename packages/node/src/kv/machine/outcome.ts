@@ -1,5 +1,6 @@
 import { encodeTypedReply, readCallName } from "@quorate/wire";
 import { NO_EFFECTS, type CallKind } from "./encoded-state.ts";
+import { shiftExpiryTimes } from "./key-writes.ts";
 import { endOfRecord, RECORD_HEADER_BYTES, writeRecord } from "../encoding/records.ts";
 
 /** No record begins with this byte, because none is that long. */
@@ -47,6 +48,12 @@ export function countKeyWrites(outcome: Uint8Array): number {
     count += 1;
   }
   return count;
+}
+
+/** Changes the outcome in place, so that each TTL which its command has given ends this much later. */
+export function postponeExpiries(outcome: Uint8Array, delayMs: number): void {
+  if (delayMs === 0 || !writesKeys(outcome)) return;
+  shiftExpiryTimes(outcome.subarray(1 + RECORD_HEADER_BYTES, endOfRecord(outcome, 1)), delayMs);
 }
 
 export function decodeOutcome(outcome: Uint8Array): Outcome {

@@ -1,6 +1,7 @@
 import { durationOfId, EXPIRY_MAX_MS, expiryId, type LeaseId } from "@quorate/wire";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { Clock } from "../../ports/clock.ts";
+import type { ClockCheck } from "./clock-check.ts";
 import type { ClusterClock, Period } from "./cluster-clock.ts";
 import { withExpiryTimes } from "./expiry-times.ts";
 import type { MajorityClock } from "./majority-clock.ts";
@@ -11,6 +12,8 @@ interface Dependencies {
   readonly clock: Pick<Clock, "nowMs">;
   readonly clusterClock: Pick<ClusterClock, "isPaused" | "lastStall" | "lastElection">;
   readonly majorityClock: Pick<MajorityClock, "reachedMs" | "notPassedMs">;
+  /** Not needed if the readings of the peers' clocks are never outdated. */
+  readonly clockCheck?: Pick<ClockCheck, "isSettled">;
 }
 
 /** A leader's decisions about expiry times: which one a TTL gets, and which have passed (decision 55). */
@@ -26,6 +29,11 @@ export class KeyExpiry {
 
   constructor(node: Dependencies) {
     this.#node = node;
+  }
+
+  /** False for a round trip after this node's wall clock has stepped. A TTL must then wait. */
+  mayDate(): boolean {
+    return this.#node.clockCheck?.isSettled() ?? true;
   }
 
   /** The time from which a TTL counts that is given now. */

@@ -12,6 +12,9 @@ export interface ClockSources {
   readonly wallClockOf: (peer: NodeId) => WallClockBounds | null;
 }
 
+/** Clocks that differ by less count as agreeing, and a smaller jump of one is no step. */
+export const CLOCK_TOLERANCE_MS = 250;
+
 /** Above every time, so that `quorumValue`, which finds the highest of a majority, can find the lowest. */
 const END_OF_TIME_MS = Number.MAX_SAFE_INTEGER;
 
@@ -48,6 +51,21 @@ export class MajorityClock {
       (id) => END_OF_TIME_MS - Math.ceil(this.#read(id, ownMs, "latestMs") ?? END_OF_TIME_MS),
     );
     return remainingMs === 0 ? Math.ceil(ownMs) : END_OF_TIME_MS - remainingMs;
+  }
+
+  /**
+   * The voters whose last readings a majority contradicts. If such a voter is down, its reading must
+   * go: together with one wrong clock, it would be a majority.
+   */
+  outvoted(): NodeId[] {
+    const { configuration, wallClockOf } = this.#sources;
+    const fromMs = (this.reachedMs() ?? -Infinity) - CLOCK_TOLERANCE_MS;
+    const toMs = this.notPassedMs() + CLOCK_TOLERANCE_MS;
+    const { voters, votersOutgoing } = configuration();
+    return [...voters, ...votersOutgoing].filter((id) => {
+      const bounds = wallClockOf(id);
+      return bounds !== null && (bounds.latestMs < fromMs || bounds.earliestMs > toMs);
+    });
   }
 
   /**
