@@ -1,6 +1,7 @@
 import type { LogIndex, NodeId, Term } from "@quorate/wire";
 import type { ClusterReport } from "../cluster/health/report-types.ts";
 import { leaderStatus } from "../cluster/health/node-health.ts";
+import type { FeedLine } from "./event-feed.ts";
 
 /**
  * A period, starting at `atMs`, in which a node had one role. If the node did not report a role,
@@ -62,6 +63,33 @@ export function extendTimeline(before: Timeline, report: ClusterReport, atMs: nu
     ),
     termStarts: appendBounded(termStarts, termStartsAfter(termStarts.at(-1)?.term ?? 0, report)),
   };
+}
+
+const ROLE_EVENTS: ReadonlySet<FeedLine["kind"]> = new Set([
+  "roleChanged",
+  "electionStarted",
+  "electionWon",
+  "leaderChanged",
+  "steppedDown",
+]);
+
+/**
+ * Corrects the start time of each node's first role period. The recorded time is when the dashboard
+ * first saw the node, but the node may have taken the role much earlier. The true time comes from
+ * the node's past events in `feed`, if there are any.
+ */
+export function backdateFirstRolePeriods(timeline: Timeline, feed: readonly FeedLine[]): Timeline {
+  const rolePeriods = timeline.rolePeriods.map((period, _, periods) => {
+    if (period.term === null || periods.find(({ id }) => id === period.id) !== period) {
+      return period;
+    }
+    const roleEvent = feed.findLast(
+      ({ subject, kind, atMs }) =>
+        subject === period.id && ROLE_EVENTS.has(kind) && atMs <= period.atMs,
+    );
+    return { ...period, atMs: roleEvent?.atMs ?? period.atMs };
+  });
+  return { ...timeline, rolePeriods };
 }
 
 function termStartsAfter(knownTerm: Term, report: ClusterReport): Timeline["termStarts"] {

@@ -18,11 +18,13 @@ function screenOf(model: ScreenModel): string {
 
 test("dashboard: at any load, the first page keeps the change of term and the dead node's last entry", () => {
   for (const [entryCount, rest] of [
-    [10, "×5│8│8│8│8"],
-    [5000, "×4996│8│8│8"],
-    [2_000_000, "×2.0M│8│8│8"],
+    [10, "×6│8│8│8"],
+    [5000, "×4997│8│8"],
+    [2_000_000, "×2.0M│8│8"],
   ] as const) {
     const screen = screenOf(deadLeader(entryCount).press());
+    assert.match(screen, /n3 ═+ T8/u);
+    assert.match(screen, /ID ROLE +COMMIT LOG/u);
     assert.match(screen, /n2 ✗ down .*[│┃]7!│/u);
     assert.match(screen, new RegExp(`n3 ★ LEADER .*│7│8 │${rest}┃`, "u"));
   }
@@ -191,4 +193,13 @@ test("dashboard: nodes that wait for init are told to run it, have no quorum to 
     cluster.receive(id, { kind: "state", status: statusOf(id, ["n1", "n2"], { bootId: "new" }) });
   }
   assert.deepEqual(cluster.feed(), []);
+});
+
+test("dashboard: a node's page has its past roles, and the last contact with a disconnected peer", () => {
+  const { cluster, press } = deadLeader();
+  assert.match(screenOf(press("down", "enter")), /roles +down 3s ← .*leader T7 /u);
+  const [peer = assert.fail()] = statusOf("n2", THREE).peers;
+  const peers = [{ ...peer, id: "n2", connected: false, lastContactMs: 3200 }];
+  cluster.report(["n3"], { role: "leader", currentTerm: 8, leaderId: "n3", peers });
+  assert.match(screenOf(press("tab")), /peers +n2: disconnected · ms since contact: 3200/u);
 });

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import type { NodeId } from "@quorate/wire";
 import { WallClocks } from "../../../sim/src/machine/wall-clocks.ts";
 import { type Scene, test } from "../applications/scene.ts";
-import { SLOW_MS, startKeysCluster } from "./keys-cluster.ts";
+import { SLOW_MS, startKeysCluster, type Step } from "./keys-cluster.ts";
 
 const HOUR_MS = 3_600_000;
 const TTL_MS = 2000;
@@ -105,7 +105,7 @@ test("TTL: a dead member's clock outvotes a wrong one, but not once the others h
 test("TTL: a handler's counts from the end of its batch", async (scene) => {
   const { app, assertLastsItsTtl } = await start(scene);
   assert.ok(SLOW_MS > TTL_MS);
-  const steps = [
+  const steps: Step[] = [
     ["put", "k/permanent", "1"],
     ["put", "k/a", "1", { ttlMs: TTL_MS }],
   ];

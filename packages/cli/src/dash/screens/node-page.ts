@@ -1,6 +1,7 @@
 import { describeFault, type NodeStatus, type PeerStatus } from "@quorate/wire";
 import { diskStateOf } from "../../dash-state/known-log.ts";
 import type { ClusterView, NodeRow } from "../../dash-state/select.ts";
+import { backdateFirstRolePeriods } from "../../dash-state/timeline.ts";
 import { compactBytes, compactLatency, compactDuration, printable } from "../text/format.ts";
 import type { Paint } from "../text/paint.ts";
 import { wrapWords } from "../text/sentences.ts";
@@ -29,7 +30,7 @@ export function nodePage(
     );
   }
   const state = raftStateLines(raftStateOf(selected, view), columns - 2, paint);
-  const details = detailLines(selected)
+  const details = [...roleLines(selected, view), ...detailLines(selected)]
     .map((text) => noteLine(text, columns - 2))
     .map((line) => paint.tone("dim", line.slice(0, LABEL_COLUMNS)) + line.slice(LABEL_COLUMNS));
   const lines = [...state, ...details];
@@ -85,6 +86,18 @@ function restartOf({ status }: NodeRow, { feed }: ClusterView): Restart | null {
     : null;
 }
 
+/** The roles that the dashboard has seen the node in, the latest first. */
+function roleLines({ id }: NodeRow, { timeline, feed, nowMs }: ClusterView): string[] {
+  const { rolePeriods } = backdateFirstRolePeriods(timeline, feed);
+  const periods = rolePeriods.filter((period) => period.id === id);
+  const texts = periods.map(({ role, term, atMs }, at) => {
+    const name = role === "preCandidate" ? "pre-candidate" : role;
+    const duration = compactDuration((periods[at + 1]?.atMs ?? nowMs) - atMs);
+    return term === null ? `${name} ${duration}` : `${name} T${term} ${duration}`;
+  });
+  return texts.length === 0 ? [] : [`roles   ${texts.toReversed().join(" ← ")}`];
+}
+
 /** The lines about a node's disk, process and peers, and one for each fault injected into it. */
 function detailLines({ status, isStale, unavailabilityNote }: NodeRow): string[] {
   if (isStale || status === null) {
@@ -110,18 +123,26 @@ function peerLines({ peers }: NodeStatus): string[] {
       "in flight",
       well.map(({ inFlightEntries }) => inFlightEntries),
     ),
-    ...listFigures(
-      "ms since contact",
-      well.map(({ lastContactMs }) => lastContactMs),
-    ),
+    ...contactsOf(well),
   ];
   const byTrouble = Map.groupBy(peers, troubleOf);
   return [
     ...(roundTrips.length === 0 ? [] : [`peers   ${[...roundTrips, ...figures].join(" · ")}`]),
     ...[...byTrouble].flatMap(([trouble, group]) =>
-      trouble === null ? [] : `peers   ${group.map(({ id }) => id).join(" ")}: ${trouble}`,
+      trouble === null
+        ? []
+        : [`peers   ${group.map(({ id }) => id).join(" ")}: ${trouble}`, ...contactsOf(group)].join(
+            " · ",
+          ),
     ),
   ];
+}
+
+function contactsOf(peers: readonly PeerStatus[]): string[] {
+  return listFigures(
+    "ms since contact",
+    peers.map(({ lastContactMs }) => lastContactMs),
+  );
 }
 
 /** One figure for each peer, in their order. Nothing if the node knows none. */
