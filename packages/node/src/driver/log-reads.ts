@@ -2,20 +2,22 @@ import type { LogEntry, LogIndex } from "@quorate/wire";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { ReadResult, Storage } from "../ports/storage.ts";
 import type { LogRead, RaftCore } from "../raft/index.ts";
+import type { DriverObserver } from "./driver-outcomes.ts";
 
 /** The pause before a failed read is tried again. */
 export const READ_RETRY_MS = 250;
 /** A node stops after this many failures in a row to read an entry that it has yet to apply. */
 export const APPLY_READ_ATTEMPTS = 10;
 
-export interface LogReadsOptions {
-  readonly core: RaftCore;
+interface LogReadsOptions {
   readonly storage: Pick<Storage, "readEntries">;
   readonly clock: Clock;
-  /** Called before each input to the core. */
-  readonly beforeInput: () => void;
-  /** Called after each failure to read an entry that the log still has. */
-  readonly onUnreadable: (index: LogIndex, error: Error) => void;
+  readonly observer: Pick<DriverObserver, "onEntryUnreadable">;
+}
+
+interface AppliedState {
+  readonly lastApplied: LogIndex;
+  takeSnapshot(): unknown;
 }
 
 interface Inspection {
@@ -28,13 +30,25 @@ interface Inspection {
 /** Reads the entries that are no longer in memory: for the core, and for those who inspect the log. */
 export class LogReads {
   readonly #options: LogReadsOptions;
+  readonly #applied: AppliedState;
+  readonly #core: RaftCore;
+  readonly #beforeInput: () => void;
   /** They take turns, so that any number of them holds only one's entries, and delays no follower. */
   readonly #inspections: Inspection[] = [];
   readonly #retryTimers = new Set<Timer>();
   #failedApplyReads = 0;
   #isStopped = false;
 
-  constructor(options: LogReadsOptions) {
+  /** `beforeInput` is called before each input to the core. */
+  constructor(
+    options: LogReadsOptions,
+    applied: AppliedState,
+    core: RaftCore,
+    beforeInput: () => void,
+  ) {
+    this.#applied = applied;
+    this.#core = core;
+    this.#beforeInput = beforeInput;
     this.#options = options;
   }
 
@@ -43,10 +57,10 @@ export class LogReads {
    * the storage's callback then throws, which ends the node.
    */
   serve({ reader, fromIndex, toIndex }: LogRead): void {
-    const { core, clock, beforeInput } = this.#options;
+    const { clock } = this.#options;
     const answer = (entries: readonly LogEntry[]): void => {
-      beforeInput();
-      core.entriesRead(reader, entries);
+      this.#beforeInput();
+      this.#core.entriesRead(reader, entries);
     };
     this.#read(fromIndex, toIndex, (result) => {
       const hasFailed = result instanceof Error;
@@ -81,7 +95,7 @@ export class LogReads {
   /** Adds the entries that are still missing, if they are in memory. Returns whether all are there. */
   #completeFromMemory({ fromIndex, toIndex, entries }: Inspection): boolean {
     for (let index = fromIndex + entries.length; index <= toIndex; index += 1) {
-      const entry = this.#options.core.entryAt(index);
+      const entry = this.#core.entryAt(index);
       if (entry === null) return false;
       entries.push(entry);
     }
@@ -106,14 +120,25 @@ export class LogReads {
 
   /** `done` gets no entries if the first has left the log meanwhile. */
   #read(fromIndex: LogIndex, toIndex: LogIndex, done: (result: ReadResult) => void): void {
-    const { core, storage, onUnreadable } = this.#options;
-    storage.readEntries(fromIndex, toIndex, (stored) => {
+    this.#options.storage.readEntries(fromIndex, toIndex, (stored) => {
       if (this.#isStopped) return;
-      if (core.sizeAt(fromIndex) === 0) return done([]);
+      if (this.#core.sizeAt(fromIndex) === 0) return done([]);
       const result = stored instanceof Error ? stored : this.#matchingLog(stored, fromIndex);
-      if (result instanceof Error) onUnreadable(fromIndex, result);
+      if (result instanceof Error) this.#onUnreadable(fromIndex, result);
       done(result);
     });
+  }
+
+  /**
+   * The state machine holds the effect of an applied entry. So a snapshot can replace the entry,
+   * for every reader, and at the next start.
+   */
+  #onUnreadable(index: LogIndex, error: Error): void {
+    this.#options.observer.onEntryUnreadable?.(index, error);
+    this.#beforeInput();
+    this.#core.entryUnreadable(index);
+    const needsSnapshot = this.#core.sizeAt(index) > 0 && index <= this.#applied.lastApplied;
+    if (needsSnapshot) this.#applied.takeSnapshot();
   }
 
   /**
@@ -121,8 +146,7 @@ export class LogReads {
    * older entry with a valid checksum, and so does a truncation that is not durable yet.
    */
   #matchingLog(entries: readonly LogEntry[], fromIndex: LogIndex): ReadResult {
-    const { core } = this.#options;
-    const count = entries.findIndex(({ index, term }) => term !== core.termAt(index));
+    const count = entries.findIndex(({ index, term }) => term !== this.#core.termAt(index));
     if (count === 0) return new Error(`entry ${fromIndex} has another term on disk`);
     return count === -1 ? entries : entries.slice(0, count);
   }

@@ -37,8 +37,9 @@ test("a long log: members catch up and restart from the disk, and a snapshot rep
   const file = fs.readFileSync(path);
   // The file may also hold stale copies of a page.
   const mark = "<second 200>".repeat(100);
-  for (let at = file.indexOf(mark); at !== -1; at = file.indexOf(mark, at + 4096))
+  for (let at = file.indexOf(mark); at !== -1; at = file.indexOf(mark, at + 4096)) {
     flipByte(path, at);
+  }
   follower.launch();
   await cluster.waitForConvergence();
   assert.ok((await cluster.status(follower)).snapshotIndex > 0);

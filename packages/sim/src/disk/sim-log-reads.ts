@@ -1,7 +1,18 @@
 import type { LogEntry, LogIndex } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
 import type { ReadResult } from "@quorate/node/internal/ports/storage";
-import type { SimStorageContext } from "./sim-storage.ts";
+import type { SimProcess } from "../machine/sim-process.ts";
+import type { SimScheduler } from "../machine/sim-scheduler.ts";
+import type { Coverage } from "../model/checkers/coverage.ts";
+
+interface ReadContext {
+  readonly process: SimProcess;
+  readonly scheduler: SimScheduler;
+  readonly random: SeededRandom;
+  readonly coverage: Coverage;
+  readonly speed: () => { readonly syncMeanUs: number; readonly hasReadFaults?: boolean };
+  readonly lastApplied: () => number;
+}
 
 /** The chance that a read meets each of the faults, on a disk with `hasReadFaults`. */
 const SLOW_CHANCE = 0.02;
@@ -16,16 +27,13 @@ const SLOW_MAX_US = 600_000;
  * order, stop short, fail once, or meet an entry that stays damaged.
  */
 export class SimLogReads {
-  readonly #context: SimStorageContext;
+  readonly #context: ReadContext;
   readonly #random: SeededRandom;
   readonly #read: (fromIndex: LogIndex, toIndex: LogIndex) => ReadResult;
   /** A restart forgets them. The damage that a start finds is a fault of its own. */
   readonly #damagedIndexes = new Set<LogIndex>();
 
-  constructor(
-    context: SimStorageContext,
-    read: (fromIndex: LogIndex, toIndex: LogIndex) => ReadResult,
-  ) {
+  constructor(context: ReadContext, read: (fromIndex: LogIndex, toIndex: LogIndex) => ReadResult) {
     this.#context = context;
     this.#random = context.random.fork("reads");
     this.#read = read;

@@ -234,8 +234,9 @@ export class SqliteSimStorage implements CrashableStorage {
 
   #readNow(fromIndex: LogIndex, toIndex: LogIndex): ReadResult {
     this.#readResult = new Error("the storage has stopped");
-    if (!this.#hasCrashed && !this.#hasFailed)
+    if (!this.#hasCrashed && !this.#hasFailed) {
       this.#sendToLoop({ kind: "read", fromIndex, toIndex });
+    }
     return this.#readResult;
   }
 
