@@ -73,7 +73,7 @@ export const LOG_READ_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "log-read-of-another-term-is-used",
     file: "packages/node/src/driver/log-reads.ts",
-    find: "term !== this.#core.termAt(index)",
+    find: "entry.term !== this.#core.termAt(entry.index)",
     replace: "false",
     test: DRIVER_TEST,
   },

@@ -1,7 +1,7 @@
 import type { LogEntry, LogIndex } from "@quorate/wire";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { ReadResult, Storage } from "../ports/storage.ts";
-import type { LogRead, RaftCore } from "../raft/index.ts";
+import { entrySizeBytes, type LogRead, type RaftCore } from "../raft/index.ts";
 import type { DriverObserver } from "./driver-outcomes.ts";
 
 /** The pause before a failed read is tried again. */
@@ -37,6 +37,7 @@ export class LogReads {
   readonly #inspections: Inspection[] = [];
   readonly #retryTimers = new Set<Timer>();
   #failedApplyReads = 0;
+  #mayRepair = true;
   #isStopped = false;
 
   /** `beforeInput` is called before each input to the core. */
@@ -66,7 +67,7 @@ export class LogReads {
       const hasFailed = result instanceof Error;
       if (reader === null) this.#failedApplyReads = hasFailed ? this.#failedApplyReads + 1 : 0;
       if (!hasFailed) return answer(result);
-      if (this.#failedApplyReads >= APPLY_READ_ATTEMPTS) throw result;
+      if (this.#failedApplyReads >= APPLY_READ_ATTEMPTS && this.#mayRepair) throw result;
       const timer = clock.after(READ_RETRY_MS, () => {
         this.#retryTimers.delete(timer);
         answer([]);
@@ -84,6 +85,14 @@ export class LogReads {
     if (this.#completeFromMemory(inspection)) done(inspection.entries);
     else if (this.#isStopped) done(null);
     else if (this.#inspections.push(inspection) === 1) this.#continueInspection(inspection);
+  }
+
+  /**
+   * From now on, a failed read neither begins a snapshot nor ends the node. If its files were replaced,
+   * its memory may be the last copy of the data, and a restart would take the wrong files for its own.
+   */
+  stopRepairing(): void {
+    this.#mayRepair = false;
   }
 
   stop(): void {
@@ -135,6 +144,7 @@ export class LogReads {
    */
   #onUnreadable(index: LogIndex, error: Error): void {
     this.#options.observer.onEntryUnreadable?.(index, error);
+    if (!this.#mayRepair) return;
     this.#beforeInput();
     this.#core.entryUnreadable(index);
     const needsSnapshot = this.#core.sizeAt(index) > 0 && index <= this.#applied.lastApplied;
@@ -143,11 +153,16 @@ export class LogReads {
 
   /**
    * Cuts `entries` off where they differ from the log. A write that the disk has lost leaves an
-   * older entry with a valid checksum, and so does a truncation that is not durable yet.
+   * older entry with a valid checksum, and so does a truncation that is not durable yet. A file that
+   * was overwritten with another cluster's may even have the same terms.
    */
   #matchingLog(entries: readonly LogEntry[], fromIndex: LogIndex): ReadResult {
-    const count = entries.findIndex(({ index, term }) => term !== this.#core.termAt(index));
-    if (count === 0) return new Error(`entry ${fromIndex} has another term on disk`);
+    const count = entries.findIndex(
+      (entry) =>
+        entry.term !== this.#core.termAt(entry.index) ||
+        entrySizeBytes(entry) !== this.#core.sizeAt(entry.index),
+    );
+    if (count === 0) return new Error(`entry ${fromIndex} has another term or size on disk`);
     return count === -1 ? entries : entries.slice(0, count);
   }
 }

@@ -174,14 +174,18 @@ for (const isCovered of [false, true]) {
   });
 }
 
-test("log reads: an entry that has another term on disk is never sent", () => {
-  const { cluster, leader, laggard } = withLaggard();
-  const disk = cluster.disk(leader);
-  const stale = { index: 30, term: 99, kind: "command", data: Buffer.alloc(100) } as const;
-  disk.recovered = { ...disk.recovered, entries: disk.recovered.entries.with(29, stale) };
-  cluster.start(laggard);
-  cluster.runUntilEqual(laggard);
-  assert.ok(cluster.told.includes(`${leader}: unreadable 30`));
+test("log reads: an entry that has another term or size on disk is never sent", () => {
+  for (const difference of [{ term: 99 }, { data: Buffer.alloc(7) }]) {
+    const { cluster, leader, laggard } = withLaggard();
+    const disk = cluster.disk(leader);
+    const entries = disk.recovered.entries.map((entry) =>
+      entry.index === 30 ? { ...entry, ...difference } : entry,
+    );
+    disk.recovered = { ...disk.recovered, entries };
+    cluster.start(laggard);
+    cluster.runUntilEqual(laggard);
+    assert.ok(cluster.told.includes(`${leader}: unreadable 30`));
+  }
 });
 
 test("log reads: a node retries an unapplied entry, and stops if it stays unreadable", () => {
@@ -198,6 +202,23 @@ test("log reads: a node retries an unapplied entry, and stops if it stays unread
       cluster.runUntilEqual(other);
     } else assert.throws(() => cluster.runFor(3 * READ_RETRY_MS), /entry 30 is damaged/u);
   }
+});
+
+test("log reads: a node that has withdrawn stays up, and takes no snapshot", () => {
+  const { cluster, other } = withLaggard();
+  cluster.runFor(200);
+  cluster.crash(other);
+  cluster.disk(other).damagedIndex = 30;
+  const { driver } = cluster.start(other);
+  cluster.runFor(4 * READ_RETRY_MS);
+  driver.withdraw();
+  cluster.runFor(2 * APPLY_READ_ATTEMPTS * READ_RETRY_MS);
+  assert.equal(driver.lastApplied, 29);
+
+  cluster.disk(other).damagedIndex = 10;
+  const results = inspect(cluster, other, 10, 10);
+  cluster.runFor(1000);
+  assert.deepEqual([results, driver.view().snapshotIndex], [[null], 0]);
 });
 
 test("log reads: inspections take turns at the disk, and need none for the tail", () => {
