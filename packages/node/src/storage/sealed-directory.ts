@@ -153,8 +153,8 @@ export class SealedDirectory implements SealedData {
   async read(listener: DirectoryListener): Promise<SealedLog> {
     this.#guard.check();
     const expect = { clusterId: this.#seal.clusterId };
-    // `onFailure` can be empty: `openStorage` throws if opening fails, and nothing is written
-    // afterwards.
+    // `onFailure` can be empty: `openStorage` throws if opening fails, and a later failure
+    // fails the reads.
     const onFailure = (): void => undefined;
     return await openStorage({
       directory: this.#oldDataFolder,

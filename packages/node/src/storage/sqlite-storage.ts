@@ -73,6 +73,7 @@ export class SqliteStorage implements Storage {
   readonly #batchValidator: BatchValidator;
   readonly #pendingWrites: PendingWrite[] = [];
   readonly #pendingReads: ((result: ReadResult) => void)[] = [];
+  #failure: Error | null = null;
   #lastTicket = 0;
   #requiredStoreLevel: number;
   #sizeBytes: number;
@@ -171,6 +172,7 @@ export class SqliteStorage implements Storage {
   }
 
   readEntries(fromIndex: LogIndex, toIndex: LogIndex, done: (result: ReadResult) => void): void {
+    if (this.#failure !== null) return void setImmediate(done, this.#failure);
     this.#pendingReads.push(done);
     this.#requests.send({ kind: "read", fromIndex, toIndex });
   }
@@ -369,6 +371,7 @@ export class SqliteStorage implements Storage {
   #fail(error: Error): void {
     if (this.#state === "failed") return;
     this.#state = "failed";
+    this.#failure = error;
     this.#snapshotMonitor.stop();
     this.#snapshotDisk.stop();
     // Do not terminate the thread: SQLite would close the database and write to a failed disk.
@@ -376,6 +379,8 @@ export class SqliteStorage implements Storage {
     this.#pendingWrites.length = 0;
     this.#finishClosing?.();
     this.#onFailure(error);
+    // A member has ended by now, but a recovery would wait forever.
+    for (const done of this.#pendingReads.splice(0)) done(error);
   }
 
   #onExit(): void {

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import * as fs from "node:fs";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import type { LogEntry } from "@quorate/wire";
 import { configurationOf, decodeConfiguration, encodeConfiguration } from "@quorate/wire";
 import type { ReadResult, Storage } from "../../src/ports/storage.ts";
@@ -103,5 +104,20 @@ test("a long log: a read stops before a damaged entry, and the storage goes on",
   assertEntries((await readAll(storage, 8, 9)).entries, LOG.slice(7, 9));
   assert.ok((await read(storage, 121, 121)) instanceof Error);
   await persist(storage, { sequence: 1, hardState: null, entries: entriesOf(121, 3, 1) });
+  await storage.close();
+});
+
+test("a long log: a storage that has failed leaves no read unanswered", async (t) => {
+  const failed = Promise.withResolvers<Error>();
+  const directory = await stored(t, entriesOf(1, 1, 3));
+  const storage = await open(directory, { onFailure: failed.resolve });
+  // SQLite refuses this row, which fails the storage as an error of the disk does.
+  void storage.persistAddress("n1", null as never);
+  const pending = read(storage, 1, 2);
+  const failure = await failed.promise;
+  const results: ReadResult[] = [];
+  for (const result of [pending, read(storage, 1, 2)]) void result.then((one) => results.push(one));
+  await setImmediate();
+  assert.deepEqual(results, [failure, failure]);
   await storage.close();
 });
