@@ -291,13 +291,15 @@ const STORES: readonly (readonly [string, (Partial<NodeStatus> | null)[], string
     "a store that is 80% full causes a warning",
     [{}, { storeBytes: 80 }, {}],
     [
-      "the store is 80 % full; puts will be rejected at 100 %: delete keys, or raise --store-max-bytes",
+      "the store is 80 % full; puts will be rejected at 100 %: delete keys, or raise the memory limit, and --store-max-bytes if it is set",
     ],
   ],
   [
     "a full store is reported as rejecting puts",
     [{}, { storeBytes: 100 }, {}],
-    ["the store is 100 % full; puts are rejected: delete keys, or raise --store-max-bytes"],
+    [
+      "the store is 100 % full; puts are rejected: delete keys, or raise the memory limit, and --store-max-bytes if it is set",
+    ],
   ],
 ];
 

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { NodeStatus } from "@quorate/wire";
+import { type NodeStatus, quotaOfKeys } from "@quorate/wire";
 
+import { defaultQuotaFor } from "../../../node/src/config/memory-quota.ts";
 import { reportCluster } from "../../src/cluster/health/cluster-report.ts";
 import { reportFields } from "../../src/cluster/reports/status-table.ts";
 import {
@@ -310,11 +311,30 @@ test("'quorate status' names a disk that is too small for the quota, once the st
   const linesOf = (storeMib: number, diskMib: number): string => {
     const MIB = 2 ** 20;
     const n2 = { storeBytes: storeMib * MIB, storeMaxBytes: 402 * MIB, diskBytes: diskMib * MIB };
-    return storeLines(evidenceOf({ n2 }).report).join();
+    return storeLines(evidenceOf({ n1: n2, n2, n3: n2 }).report).join();
   };
   assert.match(linesOf(200, 1192), /n2 has a disk of 1.2 GiB, but a full store needs 1.4 GiB/u);
   assert.doesNotMatch(linesOf(190, 1192), /disk/u);
   assert.doesNotMatch(linesOf(400, 1462), /disk/u);
+});
+
+test("the warning about a disk counts small keys as a snapshot does, and advises a setting that the memory holds", () => {
+  const MIB = 2 ** 20;
+  const linesOf = (keyCount: number, memoryMib: number, diskMib: number): string => {
+    const { maxBytes, roomBytes = null } = defaultQuotaFor(memoryMib * MIB);
+    const keys = { keyCount, payloadBytes: 56 * keyCount };
+    const storeBytes = Math.floor(quotaOfKeys(keys, defaultQuotaFor(memoryMib * MIB)));
+    const quota = { storeBytes, storeMaxBytes: maxBytes, storeRoomBytes: roomBytes };
+    const n2 = { ...keys, ...quota, diskBytes: diskMib * MIB };
+    return storeLines(evidenceOf({ n1: n2, n2, n3: n2 }).report).join();
+  };
+  assert.match(linesOf(13_000_000, 8192, 8448), /has a disk of 8.3 GiB, but .* needs 9.7 GiB/u);
+  assert.doesNotMatch(linesOf(10_000_000, 8192, 8448), /disk/u);
+  assert.doesNotMatch(linesOf(28_000_000, 8192, 10_240), /disk/u);
+  assert.doesNotMatch(linesOf(2_500_000, 1024, 1462), /disk/u);
+  assert.ok(linesOf(2_000_000, 1024, 1400).endsWith(`store-max-bytes to at most ${234 * MIB}`));
+  assert.ok(linesOf(2_000_000, 1024, 1056).endsWith(`store-max-bytes to at most ${200 * MIB}`));
+  assert.match(linesOf(500_000, 1024, 200), /enlarge the disk$/u);
 });
 
 test("'quorate why read-only' and the status in JSON give a state's size before the store is full", () => {

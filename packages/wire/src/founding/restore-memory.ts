@@ -1,11 +1,9 @@
-import { memoryOfKeys } from "../protocol/quota.ts";
+import { memoryOfKeys, SNAPSHOT_BYTES_PER_KEY } from "../protocol/quota.ts";
 
 const MIB = 1024 * 1024;
 
 const BASE_BYTES = 224 * MIB;
 const SIZE_FACTOR = 1.125;
-/** What a backup holds for each key beside its name and value. */
-const BACKUP_BYTES_PER_KEY = 64;
 /**
  * The memory allowed for the node itself while an application (a user's state machine) loads its
  * state from the backup. The node is idle then, and needs under 96 MiB. On top of this, the
@@ -25,7 +23,7 @@ export function refuseForMemory(
   limitBytes: number | undefined,
 ): string | null {
   const { sizeBytes, keys, applicationBytes = 0 } = backup;
-  const payloadBytes = sizeBytes - BACKUP_BYTES_PER_KEY * keys;
+  const payloadBytes = sizeBytes - SNAPSHOT_BYTES_PER_KEY * keys;
   const storeBytes = memoryOfKeys({ payloadBytes, keyCount: keys });
   const applicationLoadBytes =
     IDLE_BYTES + SIZE_FACTOR * (storeBytes - applicationBytes) + 2 * applicationBytes;

@@ -3,6 +3,9 @@
 /** What a key takes in memory beside its name and value: its version's row, and its share of the indexes. */
 export const KEY_OVERHEAD_BYTES = 112;
 
+/** What a snapshot or a backup holds for each key beside its name and value. */
+export const SNAPSHOT_BYTES_PER_KEY = 64;
+
 /**
  * A state machine's encoded state counts at least this many times against the quota, because it is
  * decoded for the draft, for queries and for merges. The sizing guide says how large those copies are.

@@ -542,6 +542,6 @@ function storeQuotaWarning({ leader }: UnassessedReport): string[] {
   const percent = Math.floor((100 * storeBytes) / storeMaxBytes);
   const effect = storeBytes < storeMaxBytes ? "will be rejected at 100 %" : "are rejected";
   return [
-    `the store is ${percent} % full; ${writesRefusedWhenFull(status)} ${effect}: ${quotaRemedy(status)}, or raise --store-max-bytes`,
+    `the store is ${percent} % full; ${writesRefusedWhenFull(status)} ${effect}: ${quotaRemedy(status)}, or raise the memory limit, and --store-max-bytes if it is set`,
   ];
 }
