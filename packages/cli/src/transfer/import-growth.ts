@@ -14,6 +14,7 @@ export interface GrowthReport {
 export async function reportGrowth(
   client: QuorateClient,
   change: KeyTotals,
+  hasPuts: boolean,
 ): Promise<GrowthReport> {
   const status = await anyStatus(client);
   const { keyCount, payloadBytes = null, storeBytes = 0, storeMaxBytes: maxBytes = 0 } = status;
@@ -24,10 +25,13 @@ export async function reportGrowth(
   const addedBytes = Math.floor(quotaOfChange({ payloadBytes, keyCount }, change, quota));
   const afterBytes = storeBytes + addedBytes;
   const fields = { storeBytesAfter: jsonCount(afterBytes), storeMaxBytes: jsonCount(maxBytes) };
-  if (addedBytes <= 0 || afterBytes <= maxBytes) return { warning: null, fields };
+  // A full store refuses every put, even one that adds nothing.
+  const isFull = storeBytes >= maxBytes;
+  if (!hasPuts || (!isFull && afterBytes <= maxBytes)) return { warning: null, fields };
   const [size, limit] = [afterBytes, maxBytes].map((bytes) => formatBytes(bytes, "binary"));
+  const problem = isFull ? "is already full" : `would need ${size}`;
   const warning =
-    `the import would not fit: the store would need ${size}, and its quota is ${limit}. ` +
+    `the import would not fit: the store ${problem}, and its quota is ${limit}. ` +
     "Delete keys first, or raise the nodes' memory limit or their setting store-max-bytes";
   return { warning, fields };
 }

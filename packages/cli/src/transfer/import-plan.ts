@@ -63,7 +63,8 @@ export async function printPlan(
   const actions = `create ${counted(create, "key")}, change ${change}${deletes} and leave ${leave}`;
   const more = create + change + deleted + leave > keys.length;
   const fields = { created: create, changed: change, deleted, unchanged: leave, keys, more };
-  const growth = await reportGrowth(client, { payloadBytes, keyCount: create - deleted });
+  const added = { payloadBytes, keyCount: create - deleted };
+  const growth = await reportGrowth(client, added, create + change > 0);
   if (growth.warning !== null) printer.note(growth.warning);
   const summary = `would ${actions}; nothing was written (--dry-run)`;
   return { summary, kind: "ImportPlan", fields: { ...fields, ...growth.fields }, expiredCount };

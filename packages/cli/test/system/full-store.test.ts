@@ -47,6 +47,11 @@ test("import's preview foresees a full store, and why names the prefixes that fi
     stdout,
     /1,500 +app\/requests\/\n.* 700 +app\/users\/\n.* 100 +\(keys in no folder\)/u,
   );
-  const [largest] = JSON.parse((await run("why", "-o", "json")).stdout).prefixes;
+  const [largest] = JSON.parse((await run("why", "read-only", "-o", "json")).stdout).prefixes;
   assert.partialDeepStrictEqual(largest, { prefix: "app/requests/", keyCount: "1500" });
+  assert.doesNotMatch((await run("why")).stdout, /largest prefixes/u);
+
+  await assert.rejects(fill("more/", 1000), { code: "storageFull" });
+  assert.match((await preview("app/requests/", 1, "other")).stderr, /is already full/u);
+  assert.equal((await preview("app/requests/", 1, "value")).stderr, "");
 });

@@ -19,9 +19,9 @@ import {
   findBusiestClients,
   printBusiestClients,
 } from "../../why/busiest-clients.ts";
+import type { JsonValue } from "../../output/json.ts";
 import {
   findLargestPrefixes,
-  type LargestPrefixes,
   prefixFields,
   printLargestPrefixes,
 } from "../../why/largest-prefixes.ts";
@@ -62,13 +62,16 @@ async function collectEvidence({ context, target, report }: ObservedCluster): Pr
  * Prints a diagnosis. `problemExists` says whether the cluster has the problem that the user asked
  * about. The JSON output calls that field `isSo`.
  */
-function printAnswer(
+function printAnswer(context: CommandContext, answer: Answer, busiest?: BusiestClients): void {
+  printVerdict(context, answer);
+  if (busiest !== undefined) printBusiestClients(context.printer, busiest);
+  const clients = busiest?.clients.map((one) => ({ ...one }));
+  printDocument(context, answer, clients === undefined ? {} : { clients });
+}
+
+function printVerdict(
   { printer }: CommandContext,
   { problemExists: hasProblem, verdict, causes, facts }: Answer,
-  {
-    busiest,
-    largest,
-  }: { readonly busiest?: BusiestClients; readonly largest?: LargestPrefixes } = {},
 ): void {
   const { paint, hints } = printer;
   const statusIcon = hasProblem
@@ -81,8 +84,14 @@ function printAnswer(
     printer.line(`${index + 1}. ${text}.\n   do: ${paint("strong", hints.rewrite(remedy))}`);
   }
   if (facts.length > 0) printer.line(paint("dim", ["The nodes report:", ...facts].join("\n  ")));
-  if (busiest !== undefined) printBusiestClients(printer, busiest);
-  if (largest !== undefined) printLargestPrefixes(printer, largest);
+}
+
+function printDocument(
+  { printer }: CommandContext,
+  { problemExists: hasProblem, verdict, causes, facts }: Answer,
+  details: Readonly<Record<string, JsonValue>>,
+): void {
+  const { hints } = printer;
   const causeFields = causes.map(({ code, text, remedy }) => ({
     code,
     text,
@@ -93,27 +102,25 @@ function printAnswer(
     verdict,
     causes: causeFields,
     facts,
-    ...(busiest === undefined ? {} : { clients: busiest.clients.map((one) => ({ ...one })) }),
-    ...(largest === undefined ? {} : { prefixes: largest.prefixes.map(prefixFields) }),
+    ...details,
   });
 }
 
 async function explainSlowness(context: CommandContext): Promise<void> {
   const observed = await observeTarget(context);
   const answer = whySlow(await collectEvidence(observed), Date.now());
-  printAnswer(context, answer, { busiest: await findBusiestClients(observed) });
+  printAnswer(context, answer, await findBusiestClients(observed));
 }
 
-/** For the diagnoses that can find a full store. */
-async function explainWithPrefixes(
-  context: CommandContext,
-  analyze: (evidence: Evidence) => Answer,
-): Promise<void> {
+/** Only this topic measures the keys, because that reads them all, and takes seconds in a large store. */
+async function explainRejections(context: CommandContext): Promise<void> {
   const observed = await observeTarget(context);
-  const answer = analyze(await collectEvidence(observed));
+  const answer = whyReadOnly(await collectEvidence(observed));
+  printVerdict(context, answer);
   const search = () => findLargestPrefixes(observed);
   const largest = await context.printer.progressDuring("measuring the keys", search);
-  printAnswer(context, answer, { largest });
+  printLargestPrefixes(context.printer, largest);
+  printDocument(context, answer, { prefixes: largest.prefixes.map(prefixFields) });
 }
 
 export function addWhyCommand({ program, runAction }: CommandLine): void {
@@ -148,12 +155,11 @@ export function addWhyCommand({ program, runAction }: CommandLine): void {
   whyCommand
     .command("read-only")
     .summary("explain why writes are rejected, and what fills the store")
-    .action(() => runAction((context) => explainWithPrefixes(context, whyReadOnly)));
+    .action(() => runAction(explainRejections));
   // This must come last, or the subcommands above would inherit `allowExcessArguments`.
   whyCommand.allowExcessArguments().action(() => {
     if (whyCommand.args.length === 0) {
-      const analyze = (evidence: Evidence): Answer => diagnose(evidence, Date.now());
-      return runAction((context) => explainWithPrefixes(context, analyze));
+      return runDiagnosis((evidence) => diagnose(evidence, Date.now()));
     }
     throw new CommandError("usage", `why: there is no topic "${whyCommand.args.join(" ")}"`, {
       why: [`topics: ${whyCommand.commands.map((topic) => topic.name()).join(", ")}`],
