@@ -1425,6 +1425,7 @@ declare const NODE_EVENT_KINDS: readonly [
   "stateDiverged",
   "stateMatches",
   "snapshotRejected",
+  "entryUnreadable",
   "diskFaultInjected",
   "diskFaultCleared",
   "networkFaultInjected",

@@ -29,7 +29,7 @@ const HELP = `Usage: node --conditions=@quorate/source scripts/worst-case.ts [op
   --help             show this help
 
 Three secure nodes are filled to their default quota, and their keys are overwritten at random. A follower is frozen
-until it needs a snapshot, and catches up while greedy clients flood all three. Then all keys are deleted at once.
+until it needs a snapshot, and loads it while greedy clients flood all three. Then all keys are deleted at once.
 It is skipped unless it may create cgroups.
 `;
 
@@ -37,7 +37,7 @@ const PREFIX = "data/k/";
 const KEYS_PER_WRITE = 125;
 const WRITERS = 6;
 /** Long enough for several rounds of each greedy client. */
-const FLOOD_MS = 30_000;
+const FLOOD_MS = 60_000;
 
 interface Shape {
   readonly keyBytes: number;
@@ -99,13 +99,21 @@ async function prove(cluster: LimitedCluster, shape: Shape, memory: () => string
     over.signal.aborted ? null : Array.from({ length: KEYS_PER_WRITE }, draw),
   );
   const { nodeId } = await cluster.leaderStatus();
-  const catchUp = await freezeUntilBehind(cluster, nodeId === "n1" ? "n2" : "n1");
+  const frozenId = nodeId === "n1" ? "n2" : "n1";
+  const catchUp = await freezeUntilBehind(cluster, frozenId);
   report("ok", `a frozen follower needs a snapshot; ${memory()}`);
 
-  const [running] = cluster.nodes.filter(({ daemon }) => daemon.id === nodeId);
-  const status = await cluster.admin.status(running?.native ?? "");
+  const addressOf = (id: string): string =>
+    cluster.nodes.find(({ daemon }) => daemon.id === id)?.native ?? "";
+  const status = await cluster.admin.status(addressOf(nodeId));
+  // On shared cores, a flood slows the transfer to minutes. The peak comes when the snapshot is loaded.
+  const caughtUp = catchUp();
+  await waitUntil("the snapshot's transfer", async () => {
+    const { snapshotIndex } = await cluster.admin.status(addressOf(frozenId));
+    return snapshotIndex >= status.snapshotIndex;
+  });
   await using flood = startFlood(cluster, status, { seed: "1", only: [], users });
-  await Promise.all([catchUp(), sleep(FLOOD_MS)]);
+  await Promise.all([caughtUp, sleep(FLOOD_MS)]);
   over.abort();
   report("ok", `it caught up in a flood, which cost ${await overwrites} writes; ${memory()}`);
 

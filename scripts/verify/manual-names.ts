@@ -32,6 +32,7 @@ const THIRD_PARTY_NAMES = {
     "--conditions",
     "--expose-gc",
     "--max-semi-space-size",
+    "--initial-old-space-size",
     "--test",
     "--v8-pool-size",
   ],

@@ -107,12 +107,17 @@ export function clientBudgetFor(limitBytes: number, scaleBytes: number): number 
 }
 
 /**
- * How far V8 lets the heap and its buffers grow between full garbage collections, in percent. With
- * 300% growth, uncollected garbage can reach three times the memory allowed for clients. That would
- * exceed a small memory limit, so smaller limits get a lower percentage. With 512 MiB, a flooded
- * node has about 150 MiB of live heap and buffers beside its store, and no room to double that.
+ * How far V8 lets a node's heap and its buffers grow between full garbage collections, in percent.
+ * In a flood, the garbage is that share of the client budget, and must fit beside a full store: with
+ * 1 GiB, 200 % cost a leader 200 MiB more than 50 %. The launcher's `--initial-old-space-size` spares
+ * a small heap the frequent collections, which would take a third of its time.
  */
 export function heapGrowthPercent(limitBytes: number): number {
+  return limitBytes < 2048 * MIB ? 50 : limitBytes < 8192 * MIB ? 100 : 300;
+}
+
+/** The same for a process that runs handlers, whose heap is bounded by the limit of the state. */
+export function handlersHeapGrowthPercent(limitBytes: number): number {
   return limitBytes < 1024 * MIB ? 50 : limitBytes < 2048 * MIB ? 200 : 300;
 }
 
