@@ -2,6 +2,7 @@ import type { LogEntry, LogIndex } from "@quorate/wire";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { ReadResult, Storage } from "../ports/storage.ts";
 import { entrySizeBytes, type LogRead, type RaftCore } from "../raft/index.ts";
+import { StorageError } from "../storage/failures/storage-error.ts";
 import type { DriverObserver } from "./driver-outcomes.ts";
 
 /** The pause before a failed read is tried again. */
@@ -162,7 +163,12 @@ export class LogReads {
         entry.term !== this.#core.termAt(entry.index) ||
         entrySizeBytes(entry) !== this.#core.sizeAt(entry.index),
     );
-    if (count === 0) return new Error(`entry ${fromIndex} has another term or size on disk`);
-    return count === -1 ? entries : entries.slice(0, count);
+    if (count !== 0) return count === -1 ? entries : entries.slice(0, count);
+    return new StorageError({
+      code: "damaged",
+      subject: "the database",
+      verb: `has entry ${fromIndex} with another term or size than was written`,
+      remedy: "Check the disk, and that no other program writes to the data directory",
+    });
   }
 }

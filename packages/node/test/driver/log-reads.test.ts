@@ -204,6 +204,22 @@ test("log reads: a node retries an unapplied entry, and stops if it stays unread
   }
 });
 
+test("log reads: an unapplied entry that differs on disk stops the node as damage, not as a bug", () => {
+  const { cluster, other } = withLaggard();
+  cluster.runFor(200);
+  cluster.crash(other);
+  cluster.start(other);
+  const disk = cluster.disk(other);
+  const entries = disk.recovered.entries.map((entry) =>
+    entry.index === 30 ? { ...entry, term: 99 } : entry,
+  );
+  disk.recovered = { ...disk.recovered, entries };
+  assert.throws(() => cluster.runFor(2 * APPLY_READ_ATTEMPTS * READ_RETRY_MS), {
+    name: "StorageError",
+    message: /entry 30 with another term/u,
+  });
+});
+
 test("log reads: a node that has withdrawn stays up, and takes no snapshot", () => {
   const { cluster, other } = withLaggard();
   cluster.runFor(200);
