@@ -5,6 +5,7 @@ import { test, type TestContext } from "node:test";
 import { encodeEntries } from "@quorate/wire";
 import { SeededRandom } from "@quorate/wire/random";
 import SqliteDatabase from "better-sqlite3";
+import type { StorageRequest } from "../../src/storage/contracts/thread-messages.ts";
 import { StorageLoop } from "../../src/storage/thread/storage-loop.ts";
 import { SimClock } from "../server/sim-clock.ts";
 import { bootstrapped } from "./data-place.ts";
@@ -14,10 +15,11 @@ function openLoop(t: TestContext) {
   const databasePath = join(bootstrapped(t), "raft.db");
   const clock = new SimClock();
   const reports: string[] = [];
+  const queued: StorageRequest[] = [];
   const loop = new StorageLoop(
     {
       report: ({ kind }) => void (kind === "size" || reports.push(kind)),
-      takeQueuedRequest: () => null,
+      takeQueuedRequest: () => queued.shift() ?? null,
       after: (delayMs, fn) => clock.after(delayMs, fn),
       nowMs: () => clock.nowMs(),
       random: new SeededRandom("loop"),
@@ -44,7 +46,7 @@ function openLoop(t: TestContext) {
     mockBuiltin(t, fs, "fdatasyncSync", () => {
       throw systemError("EIO");
     });
-  return { databasePath, clock, reports, loop, write, failSyncs };
+  return { databasePath, clock, reports, queued, loop, write, failSyncs };
 }
 
 test("StorageLoop: a checkpoint waits for disk space", (t) => {
@@ -76,6 +78,15 @@ test("StorageLoop: if a write fails after its file was deleted, the error report
   failSyncs();
   write();
   assert.deepEqual(reports, ["lost"]);
+});
+
+test("StorageLoop: a read behind a write that finds its file deleted is still answered", (t) => {
+  const { databasePath, reports, queued, write, failSyncs } = openLoop(t);
+  fs.rmSync(databasePath);
+  failSyncs();
+  queued.push({ kind: "read", fromIndex: 2, toIndex: 2 });
+  write();
+  assert.deepEqual(reports, ["lost", "readFailed"]);
 });
 
 test("StorageLoop: stops retrying a write after a sync fails, even if disk space is free again", (t) => {

@@ -151,40 +151,43 @@ export class StorageLoop {
     const database = this.#database;
     if (database === null) return;
     this.#hadRequest = true;
+    const reads: StorageRead[] = [];
     try {
-      const { writes, reads, isClosing } = this.#drainRequestQueue(firstRequest, database);
+      const { writes, isClosing } = this.#drainRequestQueue(firstRequest, database, reads);
       const hasOnlyReads = reads.length > 0 && writes.length === 0 && !this.#isShrinking;
       this.#pendingWrites.push(...writes);
       // A reader must not make a full disk retry its writes, or wait for a step of compaction.
       const isCommitted = !hasOnlyReads && this.#commitPending(database);
-      for (const read of reads) this.#read(database, read);
+      for (const read of reads.splice(0)) this.#read(database, read);
       if (isClosing) this.#close(database);
       else if (isCommitted && !this.#isDiskFull) this.#maintain(database, false);
     } catch (error) {
       this.#fail(error);
+      // A node that has lost its files stays up, and matches answers to reads by their order.
+      if (this.#fileLoss !== null) for (const read of reads) this.#read(database, read);
     }
   }
 
   /**
    * Takes all queued requests, so that their writes can be committed with a single disk sync (group
-   * commit).
+   * commit). Their reads are added to `reads`.
    */
   #drainRequestQueue(
     firstRequest: StorageRequest,
     database: LogDatabase,
-  ): { writes: StorageWrite[]; reads: StorageRead[]; isClosing: boolean } {
+    reads: StorageRead[],
+  ): { writes: StorageWrite[]; isClosing: boolean } {
     const writes: StorageWrite[] = [];
-    const reads: StorageRead[] = [];
     let request: StorageRequest | null = firstRequest;
     while (request !== null) {
-      if (request.kind === "close") return { writes, reads, isClosing: true };
+      if (request.kind === "close") return { writes, isClosing: true };
       if (request.kind === "limitSize") database.limitSize(request.sizeMaxBytes);
       else if (request.kind === "shrink") this.#isShrinking = true;
       else if (request.kind === "read") reads.push(request);
       else writes.push(request);
       request = this.#host.takeQueuedRequest();
     }
-    return { writes, reads, isClosing: false };
+    return { writes, isClosing: false };
   }
 
   /**
