@@ -238,8 +238,8 @@ export function whyReadOnly(evidence: Evidence): Answer {
     }
     const storeFullCause = {
       code: "storeFull",
-      text: `${countsStateMachine(leader) ? "the store, with its state machine, has" : "the keys and values have"} reached --store-max-bytes`,
-      remedy: `${quotaRemedy(leader)}, or raise the limit on every node`,
+      text: `${countsStateMachine(leader) ? "the store, with its state machine, has" : "the keys and values have"} reached the quota`,
+      remedy: `${quotaRemedy(leader)}, or raise the memory limit of every node, and --store-max-bytes if it is set`,
     };
     return {
       problemExists: true,

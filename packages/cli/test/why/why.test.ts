@@ -299,7 +299,8 @@ for (const [title, contents, remedy] of [
   test(`'quorate why read-only' and 'quorate status' name what fills the store: ${title}`, () => {
     const evidence = evidenceOf({ n2: { storeBytes: 98_304, storeMaxBytes: 65_536, ...contents } });
     const { causes, facts } = whyReadOnly(evidence);
-    assert.equal(causes[0]?.remedy, `${remedy}, or raise the limit on every node`);
+    const raise = "raise the memory limit of every node, and --store-max-bytes if it is set";
+    assert.equal(causes[0]?.remedy, `${remedy}, or ${raise}`);
     assert.equal(facts.join().includes("allowWhenFull"), "stateMachineLog" in contents);
     assert.ok(
       JSON.stringify(reportFields(evidence.report)).includes(`rejected: ${remedy}, or raise`),

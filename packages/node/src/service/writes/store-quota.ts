@@ -99,7 +99,7 @@ export class StoreQuota {
     if (!growsStore(request)) return null;
     const contents = storeContents(this.#store, this.#limits);
     const message =
-      `the store has reached its limit of ${contents.storeMaxBytes} bytes (the nodes' setting store-max-bytes): ` +
+      `the store has reached its limit of ${contents.storeMaxBytes} bytes (from the nodes' memory limit or their setting store-max-bytes): ` +
       `${this.#costOfSmallKeys()}${quotaRemedy(contents)}; reads and deletes still work`;
     // Without the reason, clients retry.
     const mayHaveRoom = (contents.stateMachineMaxBytes ?? 0) > 0 && this.#awaitsMerge(request);
