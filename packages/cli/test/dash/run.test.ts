@@ -240,7 +240,7 @@ describe("dash: on a terminal", () => {
     const { terminal, nodes } = await start(t);
     await terminal.shows(/LEADER/u);
     nodes[0]?.change({ currentTerm: 777 });
-    await terminal.shows(/n1 .*T777/u);
+    await terminal.shows(/n1 .* 777/u);
     nodes[0]?.tell({ type: "StreamEvents", events: [eventOf(2, "voted for n2 in term 7")] });
     await terminal.shows(/· n1 {2}voted for n2 in term 7/u);
     nodes[0]?.tell({ type: "StreamGap", lost: 3 });
@@ -343,9 +343,9 @@ describe("dash: key bindings", () => {
     nodes[0]?.change({ currentTerm: 888 });
     terminal.press("xy");
     await terminal.shows(/the screen is frozen; press space to return to the live view/u);
-    assert.doesNotMatch(terminal.text(), /n1 .*T888/u);
+    assert.doesNotMatch(terminal.text(), /n1 .* 888/u);
     terminal.press(" ");
-    await terminal.shows(/n1 .*T888/u);
+    await terminal.shows(/n1 .* 888/u);
     assert.deepEqual(processes.calls, []);
   });
 

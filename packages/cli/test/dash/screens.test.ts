@@ -98,11 +98,7 @@ describe("dashboard screens: a cluster under load", () => {
         const text = draw(model, size).join("\n");
         assert.match(text, /─ Nodes[^]*─ Events/u);
         assert.equal(text.includes("─ Cluster"), count <= 4 || size.columns > 80);
-        // Beside a small diagram, whose boxes have the terms, the table has the commit index instead.
-        const figure = text.includes(" TERM ") ? "7" : "1045";
-        const rows = text.match(new RegExp(`│[ ▸] n\\d .*[●★] \\w+ +${figure} `, "gu"));
-        assert.equal(rows?.length, count, text);
-        if (figure !== "7") assert.equal(text.match(/n\d [─═]+ (?:T|term )7 /gu)?.length, count);
+        assert.equal(text.match(/│[ ▸] n\d .*[●★] \w+ +7 /gu)?.length, count);
       }
     }
   });

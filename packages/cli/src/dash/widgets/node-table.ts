@@ -39,15 +39,11 @@ const DROP_ORDER = [
   "COMMIT",
 ];
 
-const DROP_ORDER_BESIDE_DIAGRAM = DROP_ORDER.toSpliced(DROP_ORDER.indexOf("COMMIT"), 0, "TERM");
-
 /** The minimum width of the LOG column. */
 const LOG_MIN_WIDTH = 9;
 
 /** The width that the LOG column needs for a failover, a command, and the folds around them. */
 const PREFERRED_LOG_WIDTH = 25;
-/** COMMIT is two columns wider than the TERM that it replaces, and a command is then cut shorter. */
-const LOG_WIDTH_BESIDE_DIAGRAM = 23;
 
 /**
  * The rows to show, and the selected node. Rows are sorted; if not all fit, the leader is first.
@@ -61,13 +57,6 @@ export interface TableRows {
   readonly prefersLog?: boolean;
 }
 
-export interface TableLayout {
-  readonly columns: number;
-  readonly logShare: number;
-  /** The diagram shows each node's term, so a tight table beside it has COMMIT in place of TERM. */
-  readonly isBesideDiagram?: boolean;
-}
-
 /**
  * The node table: a heading line and one line per node, with as many columns as fit beside
  * the logs, which get at least `logShare` of the width.
@@ -75,23 +64,20 @@ export interface TableLayout {
 export function nodeTable(
   view: ClusterView,
   { rows, selectedId, showsCommands = false, prefersLog = false }: TableRows,
-  layout: TableLayout,
+  layout: { readonly columns: number; readonly logShare: number },
   paint: Paint,
 ): ReturnType<typeof logGridFromStatuses> {
   const hasLog = layout.logShare > 0;
   const isTight = hasLog && prefersLog;
-  const givesUpTerm = isTight && layout.isBesideDiagram === true;
-  const preferredLogWidth = givesUpTerm ? LOG_WIDTH_BESIDE_DIAGRAM : PREFERRED_LOG_WIDTH;
   const reservedLogWidth = hasLog
     ? Math.max(
-        isTight ? preferredLogWidth : LOG_MIN_WIDTH,
+        isTight ? PREFERRED_LOG_WIDTH : LOG_MIN_WIDTH,
         Math.floor(layout.columns * layout.logShare),
       )
     : 0;
   const shownColumns = columnsThatFit(
-    tableColumns(view.rows, isTight, givesUpTerm),
+    tableColumns(view.rows, isTight),
     layout.columns - reservedLogWidth,
-    givesUpTerm ? DROP_ORDER_BESIDE_DIAGRAM : DROP_ORDER,
   );
   const margin = isTight ? 0 : 1;
   const logWidth = hasLog ? Math.max(0, layout.columns - tableWidth(shownColumns) - margin) : 0;
@@ -112,12 +98,8 @@ export function nodeTable(
   return { ...grid, lines };
 }
 
-function columnsThatFit(
-  allColumns: readonly Column[],
-  maxWidth: number,
-  dropOrder: readonly string[],
-): readonly Column[] {
-  return dropOrder.reduce(
+function columnsThatFit(allColumns: readonly Column[], maxWidth: number): readonly Column[] {
+  return DROP_ORDER.reduce(
     (table, title) =>
       tableWidth(table) <= maxWidth ? table : table.filter((kept) => kept.title !== title),
     allColumns,
@@ -137,11 +119,7 @@ function logCell(log: string, row: NodeRow, width: number, paint: Paint): string
 }
 
 /** Unless `isTight`, ROLE has room to spare, so that the columns stay in place as roles change. */
-function tableColumns(
-  rows: readonly NodeRow[],
-  isTight: boolean,
-  isCommitNarrow: boolean,
-): readonly Column[] {
+function tableColumns(rows: readonly NodeRow[], isTight: boolean): readonly Column[] {
   const autoWidthColumn = (title: string, min: number, max: number, text: Column["text"]): Column =>
     column(title, clampedWidth(rows.map(text), min, max), text);
   return [
@@ -153,7 +131,7 @@ function tableColumns(
     },
     rightColumn("TERM", isTight ? 4 : 5, (row) => formatTerm(knownLogOf(row))),
     column("VOTE", 5, (row) => markIfStale(row, row.status?.votedFor ?? "-")),
-    numericColumn("COMMIT", isCommitNarrow ? 6 : 7, (status) => status.commitIndex),
+    numericColumn("COMMIT", 7, (status) => status.commitIndex),
     numericColumn("APPLIED", 7, (status) => status.lastApplied),
     numericColumn("LAST", 7, (status) => status.lastLogIndex),
     rightColumn("LAG", 4, (row) => (row.lag === null ? "-" : compactCount(row.lag, 4))),
