@@ -160,6 +160,26 @@ test("log reads: a snapshot overtakes the entries that were read for the state m
   }
 });
 
+for (const reader of ["a follower", "the state machine"]) {
+  test(`log reads: entries that do not begin where ${reader} now stands are read again`, (t) => {
+    const { cluster, leader, laggard, other } = withLaggard();
+    const disk = cluster.disk(reader === "a follower" ? leader : other);
+    const read = disk.read.bind(disk);
+    const reads = t.mock.method(disk, "read");
+    reads.mock.mockImplementationOnce((fromIndex, toIndex) => read(fromIndex + 1, toIndex + 1));
+    if (reader === "the state machine") cluster.crash(other);
+    const restarted = reader === "a follower" ? laggard : other;
+    cluster.start(restarted);
+    cluster.runUntilEqual(restarted);
+    const [first, second] = reads.mock.calls.map((call) => call.arguments[0]);
+    assert.equal(second, first ?? assert.fail());
+    for (const { message } of cluster.sent) {
+      if (message.type !== "AppendEntries" || message.entries.length === 0) continue;
+      assert.equal(message.entries[0]?.index, message.prevLogIndex + 1);
+    }
+  });
+}
+
 for (const isCovered of [false, true]) {
   test(`log reads: a snapshot replaces a damaged entry ${isCovered ? "before" : "after"} the last one`, () => {
     const { cluster, leader, laggard, driver } = withLaggard();
